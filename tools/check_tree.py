@@ -38,6 +38,8 @@ POLLING_MODULES = (
     "reader",
     "registry",
     "master",
+    "resets",
+    "nftables",
     "mesh",
     "plain_mesh",
     "health_checks",

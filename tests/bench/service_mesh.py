@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from warren.drivers.edge import runtime_api
+from warren.drivers.haproxy.sockets import Sockets
 from warren.drivers.proxy import config
 
 from tests.bench import wrk
@@ -94,7 +94,7 @@ async def _microseconds(caller: MeshTask, address: str, pids: Sequence[int]) -> 
 
     async def sample(delay: float) -> tuple[float, int]:
         await asyncio.sleep(delay)
-        info = await runtime_api.query(caller.mesh.directory / f"{PORT}.sock", "show info")
+        info = await Sockets(caller.mesh.directory).query("show info", f"{PORT}.sock")
         requests = int(info.partition("CumReq: ")[2].split()[0])
         return sum(Process(pid=pid).seconds_with_children for pid in pids), requests
 

@@ -474,8 +474,10 @@ class BalancerConfig:
     """
     ends_connections: bool = False
     """True if a task that is neither an endpoint nor draining counts as gone, unless it still
-    responds. Clients that are connected to it get a reset when they next send data.
+    responds. Clients that are connected to it get a reset.
     """
+    ingress_user: str = ""
+    """The user of the ingress's processes, if this is an ingress node."""
     export_network: str = ""
     """The link network, if this host has links. Its addresses are virtual IPs for the packets that
     arrive from a link. Changing it disturbs no traffic.
@@ -885,11 +887,12 @@ class Proxies(Protocol):
 
     async def apply(
         self, task_id: str, desired: DesiredProxy, load_rules: Callable[[], Awaitable[None]]
-    ) -> None:
+    ) -> str:
         """Serves exactly this state. After it returns, no new call reaches a removed endpoint.
 
         It updates the files even if it raises. Without a change, it only checks that the proxy
         responds. `load_rules` runs the driver's `rules_command` in the proxy's container.
+        Returns a warning if the proxy has recently reached a connection limit, or "".
         """
 
     async def statistics(self, task_id: str) -> ProxyStats:

@@ -135,7 +135,7 @@ class RuntimeUnavailable(DriverError):
 
 
 class ProxyUnreachable(DriverError):
-    """A task's proxy does not run or does not respond."""
+    """A proxy does not run or does not respond."""
 
     transient: ClassVar[bool] = True
 

@@ -12,6 +12,7 @@ from enum import Enum
 from warren.model.assignments import PinnedSources
 from warren.model.edges import EdgeRoute
 from warren.model.ingress_settings import IngressSettings
+from warren.model.routes import RouteProtocol, RouteTls
 
 NEW = ":new"
 """The name suffix of the pool for a rollout's new tasks."""
@@ -82,6 +83,24 @@ class Site:
     """The virtual address of the `forward_auth` service; empty if there is no such service."""
     hashes: tuple[PasswordHash, ...] = ()
     """The hashed passwords of `users_secret`."""
+    is_http2_port: bool = False
+    """True if the service declares the port as `http2` or `grpc`."""
+    is_strict: bool = False
+    """True if the service has `mtls: strict`, so that it may trust `Warren-Caller`."""
+
+    @property
+    def may_use_http2(self) -> bool:
+        """True if requests may reach the tasks over HTTP/2."""
+        route = self.route.route
+        if self.route.redirect or route.tls is RouteTls.PASSTHROUGH:
+            return False
+        return self.is_http2_port or route.protocol is not RouteProtocol.HTTP
+
+    @property
+    def has_rules(self) -> bool:
+        """True if a request that bypassed the ingress could reach more than the route admits."""
+        route = self.route.route
+        return self.is_strict or route.is_restricted or route.path != "/"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -22,6 +22,14 @@ CALLER_HEADER = "Warren-Caller"
 """The request header in which the application receives the name of the calling service."""
 
 
+def proxy_source(task_network: str) -> str:
+    """Returns the source address of a proxy's connections to an application with its own address.
+
+    It is the first address of the cluster's `task_network`, which no task or node ever has.
+    """
+    return task_network.partition("/")[0]
+
+
 class AppProtocol(Enum):
     """The application protocol of a TCP port. HTTP2 and GRPC both mean HTTP/2 without TLS."""
 
@@ -29,6 +37,9 @@ class AppProtocol(Enum):
     HTTP = "http"
     HTTP2 = "http2"
     GRPC = "grpc"
+
+
+HTTP2 = (AppProtocol.HTTP2, AppProtocol.GRPC)
 
 
 class MtlsMode(Enum):
@@ -43,7 +54,9 @@ class ProxySettings(Switch):
     """The size of a task's proxy."""
 
     max_connections: Annotated[
-        int, Range(16, 100_000), FieldDoc("maximum number of connections to each task's proxy")
+        int,
+        Range(16, 100_000),
+        FieldDoc("maximum number of connections to each task's proxy"),
     ] = 1000
     threads: Annotated[int, Range(1, 64), FieldDoc("number of threads of each task's proxy")] = 1
 

@@ -34,6 +34,10 @@ class Callee:
     by_source: bool = False
     """True if all calls of one task go to the same endpoint."""
     pinned_networks: tuple[str, ...] = ()
+    members: tuple[str, ...] | None = None
+    """The addresses of the tasks, if calls to them need the proxy too. They do for a stateful
+    service with `mtls: strict`, whose clients call each slot by name.
+    """
     policy: TrafficPolicy = field(default_factory=TrafficPolicy)
 
 
@@ -49,6 +53,8 @@ class ProxyPlan:
     policy: TrafficPolicy = field(default_factory=TrafficPolicy)
     """The service's own policy, whose concurrency limit applies to inbound calls."""
     callees: tuple[Callee, ...] = ()
+    is_strict: bool = False
+    """True if the service has `mtls: strict`, so that it may trust `Warren-Caller`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,6 +67,8 @@ class DesiredProxy:
     settings: ProxySettings = field(default_factory=ProxySettings)
     address: str = ""
     """The task's address, or empty before it has one. It decides whether the task is pinned."""
+    source: str = ""
+    """The address from which the application gets proxied connections."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,6 +86,8 @@ class Listener:
     """The endpoints without a proxy, which exist while the callee turns its proxy on or off, and
     the addresses of a peered cluster.
     """
+    members: tuple[str, ...] | None = None
+    """The `members` of the callee. A service calls its own tasks directly."""
     by_source: bool = False
     policy: TrafficPolicy = field(default_factory=TrafficPolicy)
 

@@ -53,3 +53,5 @@ class ProxyStats:
     outbound: tuple[OutboundStats, ...] = ()
     refused: int = 0
     """The inbound connections and requests that failed the handshake or the authorization."""
+    overflows: int = 0
+    """The connections that were rejected because the proxy was at its connection limit."""

@@ -20,6 +20,8 @@ class FakeProxies:
         """The state of each proxy after its last successful `apply`."""
         self.failures: dict[str, WarrenError] = {}
         """The error that calls to a task's process raise until the entry is removed."""
+        self.warnings: dict[str, str] = {}
+        """The warning that `apply` returns for a task."""
         self.stats: dict[str, ProxyStats] = {}
         """The counters to return instead of zeros."""
         self.busy: set[str] = set()
@@ -35,7 +37,7 @@ class FakeProxies:
 
     async def apply(
         self, task_id: str, desired: DesiredProxy, load_rules: Callable[[], Awaitable[None]]
-    ) -> None:
+    ) -> str:
         self.applied += 1
         if task_id in self.files:
             self.files[task_id] = desired
@@ -45,6 +47,7 @@ class FakeProxies:
             self._require_running(task_id)
             self._redirected[task_id] = _redirected(desired)
         self.served[task_id] = desired
+        return self.warnings.get(task_id, "")
 
     async def statistics(self, task_id: str) -> ProxyStats:
         self._require_running(task_id)

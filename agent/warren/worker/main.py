@@ -153,6 +153,7 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
             resolver=Unbound(config.dns_dir) if config.dns else None,
             guard=NftablesGuard(),
             ingress=HAProxy(config.state_dir / "edge", EDGE_RUN_DIR, user=config.edge_user),
+            ingress_user=config.edge_user,
             ipv6=RelayedPorts(config.published_ipv6),
         ),
         proxies=ProxyDrivers(

@@ -112,7 +112,7 @@
   ansible.builtin.shell:
     cmd: |
       for table in "ip warren" "ip warren_guard" "ip warren_ports" "ip warren_border" \
-          "inet warren_ipv6" "inet warren_protection"; do
+          "ip warren_resets" "inet warren_ipv6" "inet warren_protection"; do
         if nft list table $table > /dev/null 2>&1; then
           nft delete table $table || exit
           echo removed

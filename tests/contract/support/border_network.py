@@ -66,7 +66,7 @@ class Site:
             KernelInterface() if kernel else UserspaceInterface(self._systemctl, self._sockets)
         )
         self.links = self.new_driver()
-        self.balancer = Nftables(layout="ranges")
+        self.balancer = Nftables(layout="ranges", scan_interval_s=0, scan_wait_s=PATIENCE_SECONDS)
         self.other = self
         self._connect_hosts()
         for each in ("border", "task", "remote", "lan"):

@@ -5,6 +5,7 @@ themselves, and a client that never retries.
 import asyncio
 import json
 import os
+import re
 import signal
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
@@ -38,6 +39,8 @@ VIP = "10.92.0.1"
 PORT = 8080
 POLL_INTERVAL = 0.02
 """The interval at which a reload is polled, in seconds."""
+_CRASH = re.compile(r"exited with code (?:132|134|135|136|139) ")
+"""The signals SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV."""
 Handler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
 
 
@@ -163,9 +166,9 @@ class Process:
 
     async def reloads(self) -> int:
         """Returns the number of reloads since HAProxy started."""
-        count, failed = await HAProxyProcesses(self.run_dir).reloads()
-        assert failed == 0, self.log.read_text()
-        return count
+        found = await HAProxyProcesses(self.run_dir).processes()
+        assert found.failures == 0, self.log.read_text()
+        return found.reloads
 
     async def wait_logged(self, words: str) -> Any:
         """Returns the first JSON line of the log that contains the words."""
@@ -184,6 +187,12 @@ class Process:
             async with asyncio.timeout(10):
                 while _kill_group(self.process.pid):  # noqa: ASYNC110 - no event
                     await asyncio.sleep(0.01)
+            assert_no_crash(self.log)
+
+
+def assert_no_crash(log: Path) -> None:
+    """Fails if HAProxy's log shows that a worker has crashed, even after its last connection."""
+    assert not _CRASH.findall(log.read_text()), log.read_text()
 
 
 def _kill_group(group: int) -> bool:

@@ -90,6 +90,12 @@ def attempt(command: str, *, netns: str = "", text: str = "") -> tuple[str, int]
     return finished.stdout, finished.returncode
 
 
+def silence(netns: str) -> None:
+    """Drops all packets from a namespace, as if it had lost power, until its rules are flushed."""
+    chain = "chain silence { type filter hook output priority 0; policy drop; }"
+    run("nft -f -", netns=netns, text=f"table ip off {{\n{chain}\n}}\n")
+
+
 def processes_with(argument: str) -> list[int]:
     """Returns the IDs of the processes that have `argument` on their command line."""
     found = []

@@ -33,9 +33,9 @@ async def serve(task: MeshTask) -> None:
     task.mesh.stack.push_async_callback(server.stop, None)
 
 
-async def channel(task: MeshTask) -> grpc.aio.Channel:
-    """Returns a channel from the task to `api` that never retries."""
-    opened = grpc.aio.insecure_channel(await task.grpc_target(), (("grpc.enable_retries", 0),))
+async def channel(task: MeshTask, to: str = "api") -> grpc.aio.Channel:
+    """Returns a channel from the task that never retries."""
+    opened = grpc.aio.insecure_channel(await task.grpc_target(to), (("grpc.enable_retries", 0),))
     return await task.mesh.stack.enter_async_context(opened)
 
 

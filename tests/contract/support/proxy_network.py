@@ -1,13 +1,12 @@
 """A node whose tasks are network namespaces with real proxies, which the real driver controls.
 
 The applications and clients run in the test's process, with sockets in their task's namespace.
-The node has no load balancer, so a call to a virtual IP that no proxy redirects is refused.
+The node has the real load balancer, and routes between its tasks.
 """
 
 import asyncio
 import shlex
-import socket
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -18,9 +17,10 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from warren.api import certificates, identity_certificates
 from warren.api.certificates import ClusterCa
 from warren.core.proxies import layout, plan
+from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.proxy import config
 from warren.drivers.proxy import haproxy as driver
-from warren.drivers.proxy.sockets import ProxySockets
+from warren.drivers.proxy.control import ProxyControl
 from warren.model import identities
 from warren.model.assignments import Endpoint, ServiceTraffic
 from warren.model.errors import ProxyUnreachable
@@ -30,13 +30,14 @@ from warren.model.proxy_plans import DesiredProxy
 from warren.model.proxy_stats import ProxyStats
 from warren.model.services import Port
 
-from tests.contract.support import namespaces, proxy_clients
-from tests.contract.support.edge_network import Handler
-from tests.contract.support.proxy_clients import Connection, Message
+from tests.contract.support import balancer_network, namespaces, proxy_clients
+from tests.contract.support.applications import PORT, Applications
+from tests.contract.support.edge_network import Handler, assert_no_crash
 
 CLUSTER = "0123456789abcdef"
 NODE = "10.88.1.1"
-PORT = 8080
+SOURCE = "10.88.0.0"
+BALANCER = replace(balancer_network.CONFIG, ends_connections=True)
 HTTP = Port(target=PORT, app_protocol=AppProtocol.HTTP)
 GRPC = Port(target=PORT, app_protocol=AppProtocol.GRPC)
 TCP = Port(target=PORT)
@@ -71,13 +72,10 @@ async def node(directory: Path, haproxy: Path) -> AsyncIterator["ServiceMesh"]:
     """Runs the node in a network namespace of its own."""
     async with AsyncExitStack() as stack:
         stack.enter_context(namespaces.own_network())
-        commands = (
-            "link add tasks up type bridge",
-            f"address add {NODE}/24 dev tasks",
-            "route add local 10.92.0.0/24 dev lo",
-        )
-        namespaces.run("ip -batch -", text="\n".join(commands))
-        yield ServiceMesh(stack, directory, haproxy)
+        namespaces.run("sysctl net.ipv4.ip_forward=1")
+        mesh = ServiceMesh(stack, directory, haproxy)
+        stack.push_async_callback(mesh.balancer.close)
+        yield mesh
 
 
 class ServiceMesh:
@@ -88,6 +86,7 @@ class ServiceMesh:
         self.ca = a_ca()
         self.services: dict[str, ServiceTraffic] = {}
         self.tasks: list[MeshTask] = []
+        self.balancer = Nftables(layout="ranges", scan_interval_s=0)
         self.driver = driver.HAProxySidecars(directory, layout.arrange)
 
     def declare(self, name: str, *ports: Port, **values: Any) -> None:
@@ -133,7 +132,8 @@ class ServiceMesh:
         self.declare(task.service, endpoints=tuple(e for e in endpoints if e.task_id != task.id))
 
     async def apply(self) -> None:
-        """Updates all running proxies."""
+        """Updates the load balancer and all running proxies."""
+        await self.balancer.apply(BALANCER, dict(self.services))
         await asyncio.gather(*(task.apply() for task in self.tasks if task.process is not None))
 
     def restart_agent(self) -> None:
@@ -141,12 +141,14 @@ class ServiceMesh:
         self.driver = driver.HAProxySidecars(self.directory, layout.arrange)
 
 
-class MeshTask:
+class MeshTask(Applications):
     """A task's namespace, its proxy and its applications."""
 
     def __init__(self, mesh: ServiceMesh, service: str, number: int, *, proxied: bool) -> None:
+        namespace = mesh.stack.enter_context(namespaces.host(f"task{number}"))
+        super().__init__(mesh.stack, namespace, f"10.88.1.{number}")
         self.mesh, self.service = mesh, service
-        self.id, self.address = f"{service}-{number}-abcdefgh", f"10.88.1.{number}"
+        self.id = f"{service}-{number}-abcdefgh"
         self.endpoint = Endpoint(
             address=self.address, task_id=self.id, node_id="n", slot=number, proxied=proxied
         )
@@ -155,15 +157,18 @@ class MeshTask:
         self.process: asyncio.subprocess.Process | None = None
         self.rule_loads = 0
         self.directory = mesh.directory / "proxies" / self.id
-        self.sockets = ProxySockets(self.directory)
+        self.sockets = ProxyControl(self.directory)
         self.log = mesh.directory / f"{self.id}.log"
-        self.namespace = mesh.stack.enter_context(namespaces.host(f"task{number}"))
-        pair = f"veth{number} up master tasks type veth peer eth0 netns {self.namespace}"
-        namespaces.run(f"ip link add {pair}")
+        commands = (
+            f"link add veth{number} up type veth peer eth0 netns {self.namespace}",
+            f"address add {NODE}/32 dev veth{number}",
+            f"route add {self.address} dev veth{number}",
+        )
+        namespaces.run("ip -batch -", text="\n".join(commands))
         commands = (
             "link set eth0 up",
-            f"address add {self.address}/24 dev eth0",
-            f"route add default via {NODE}",
+            f"address add {self.address}/32 dev eth0",
+            f"route add default via {NODE} dev eth0 onlink",
         )
         namespaces.run(f"ip -n {self.namespace} -batch -", text="\n".join(commands))
 
@@ -177,6 +182,7 @@ class MeshTask:
             identity=self.identity,
             settings=self.settings,
             address=self.address,
+            source=SOURCE,
         )
 
     async def start_proxy(self, *, prepare: bool = True) -> None:
@@ -197,7 +203,7 @@ class MeshTask:
         async with asyncio.timeout(30):
             while self.process.returncode is None:
                 with suppress(ProxyUnreachable):
-                    await self.sockets.digests()
+                    await self.sockets.worker()
                     return
                 await asyncio.sleep(0.01)
         raise AssertionError(self.log.read_text())
@@ -208,10 +214,11 @@ class MeshTask:
         if process is not None and process.returncode is None:
             namespaces.run(f"kill -KILL {children(process.pid)[0]}")
             await process.wait()
+            assert_no_crash(self.log)
 
-    async def apply(self) -> None:
+    async def apply(self) -> str:
         try:
-            await self.mesh.driver.apply(self.id, self.desired(), self._load_rules)
+            return await self.mesh.driver.apply(self.id, self.desired(), self._load_rules)
         except Exception as error:
             error.add_note(self.log.read_text())
             raise
@@ -230,94 +237,10 @@ class MeshTask:
         words = ("nsenter", f"-t{self.process.pid}", "-m", "-n", *driver.rules_command("nft"))
         assert await (await asyncio.create_subprocess_exec(*words)).wait() == 0
 
-    # ---------------------------------------------------------------- applications
-
-    def socket(self) -> socket.socket:
-        with namespaces.entered(self.namespace):
-            return socket.socket()
-
-    async def listen(self, port: int, handler: Handler, address: str = "") -> asyncio.Server:
-        """Passes each connection to the handler, until the test ends or the server is closed."""
-        listener = self.socket()
-        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        listener.bind((address, port))
-        return await self._serve(asyncio.start_server, handler, sock=listener)
-
-    async def connect(self, to: str = "api", port: int = PORT, **options: Any) -> Connection:
-        """Connects to a service's virtual IP, or to an address. `options` can select TLS."""
-        address = self.mesh.services[to].vip if to in self.mesh.services else to
-        client = self.socket()
-        client.setblocking(False)
-        try:
-            await asyncio.get_running_loop().sock_connect(client, (address, port))
-        except BaseException:
-            client.close()
-            raise
-        reader, writer = await asyncio.open_connection(sock=client, limit=2**20, **options)
-        self.mesh.stack.callback(writer.transport.abort)
-        return Connection(reader, writer)
-
-    async def request(
-        self,
-        to: str = "api",
-        path: str = "/",
-        *,
-        port: int = PORT,
-        method: str = "GET",
-        headers: Mapping[str, str] | None = None,
-        body: bytes = b"",
-    ) -> Message:
-        """Sends one request on a new connection."""
-        connection = await self.connect(to, port)
-        try:
-            return await connection.request(path, method=method, headers=headers, body=body)
-        finally:
-            connection.writer.close()
-
-    async def grpc_target(self, to: str = "api", port: int = PORT) -> str:
-        """Returns a target from which connections continue in this task.
-
-        gRPC connects from its own threads. A gRPC server needs only `namespaces.entered`.
-        """
-
-        async def relay(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            onward = await self.connect(to, port)
-            await asyncio.gather(_copy(reader, onward.writer), _copy(onward.reader, writer))
-
-        name = f"{self.namespace}-{to}-{port}"
-        await self._serve(asyncio.start_unix_server, relay, path=f"/tmp/{name}.sock")
-        self.mesh.stack.callback(Path(f"/tmp/{name}.sock").unlink, missing_ok=True)
-        return f"unix:/tmp/{name}.sock"
-
-    async def _serve(self, start: Callable[..., Any], handler: Handler, **where: Any) -> Any:
-        handlers = set[asyncio.Task[Any]]()
-
-        async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            current = asyncio.current_task()
-            assert current is not None
-            handlers.add(current)
-            with suppress(OSError, asyncio.IncompleteReadError, asyncio.CancelledError):
-                await handler(reader, writer)
-            writer.close()
-            handlers.discard(current)
-
-        async def stop() -> None:
-            server.close()
-            for each in tuple(handlers):
-                each.cancel()
-                await asyncio.wait({each})
-
-        server = await start(serve, limit=2**20, **where)
-        self.mesh.stack.push_async_callback(stop)
-        return server
+    def resolve(self, name: str) -> str:
+        return self.mesh.services[name].vip if name in self.mesh.services else name
 
 
 def children(pid: int) -> list[int]:
     """Returns the IDs of a process's children, oldest first."""
     return list(map(int, Path(f"/proc/{pid}/task/{pid}/children").read_text().split()))
-
-
-async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    with suppress(OSError):
-        await proxy_clients.echo(reader, writer)
-    writer.close()

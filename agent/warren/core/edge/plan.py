@@ -29,6 +29,7 @@ from warren.model.ingress import (
 )
 from warren.model.ingress_settings import IngressSettings
 from warren.model.links import BORDER_NODES_MAX
+from warren.model.proxies import HTTP2, MtlsMode
 from warren.model.routes import ForwardAuth
 from warren.model.services import Affinity
 from warren.model.web_addresses import ANY_HOST
@@ -291,6 +292,12 @@ def _site(edge_route: EdgeRoute, traffic: ServiceTraffic | None) -> Site:
         virtual=f"{traffic.vip}:{edge_route.target}" if traffic.vip else "",
         by_source=traffic.affinity is Affinity.SOURCE,
         pin=traffic.pin,
+        is_http2_port=any(
+            port.app_protocol in HTTP2
+            and port.target <= edge_route.target < port.target + port.count
+            for port in (*traffic.ports, *traffic.scoped_ports)
+        ),
+        is_strict=traffic.mtls is MtlsMode.STRICT,
     )
 
 

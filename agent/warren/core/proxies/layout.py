@@ -23,7 +23,8 @@ def arrange(plan: ProxyPlan, address: str, before: ProxyLayout) -> ProxyLayout:
     used = {each.local_port for each in before.values()}
     free = (port for port in OUTBOUND_PORTS if port not in used)
     listeners = {}
-    for callee in plan.callees:
+    for each in plan.callees:
+        callee = replace(each, members=None) if each.name == plan.service else each
         for port in callee.ports:
             name = f"{callee.name}.{port_label(port)}"
             old = before.get(name) or Listener(callee=callee.name, vip=callee.vip, port=port)
@@ -44,6 +45,7 @@ def _updated(old: Listener, callee: Callee, port: Port, address: str) -> Listene
         local_port=old.local_port,
         mtls=_fill(old.mtls, mtls, callee.draining),
         plaintext=_fill(old.plaintext, plaintext, callee.draining),
+        members=callee.members,
         by_source=callee.by_source,
         policy=callee.policy,
     )

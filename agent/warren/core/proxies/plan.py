@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from warren.core.traffic.network_policy import services_in
 from warren.model import failover
 from warren.model.assignments import ServiceTraffic
-from warren.model.proxies import TrafficPolicy
+from warren.model.proxies import MtlsMode, TrafficPolicy
 from warren.model.proxy_plans import ANY_CALLER, Callee, ProxyPlan
 from warren.model.services import Affinity, Port, Protocol
 from warren.state import maps
@@ -63,6 +63,7 @@ def for_service(index: CalleeIndex, service: str, *, closed: bool) -> ProxyPlan:
         callers=frozenset((ANY_CALLER,)) if is_open else _callers(own),
         policy=own.traffic_policy or TrafficPolicy(),
         callees=callees,
+        is_strict=own.mtls is MtlsMode.STRICT,
     )
 
 
@@ -91,8 +92,17 @@ def _callee(traffic: ServiceTraffic) -> Callee:
         draining=frozenset((*(each.address for each in traffic.draining), *standby)),
         by_source=traffic.affinity is Affinity.SOURCE,
         pinned_networks=traffic.pin.networks if traffic.pin is not None else (),
+        members=_members(traffic),
         policy=traffic.traffic_policy or TrafficPolicy(),
     )
+
+
+def _members(traffic: ServiceTraffic) -> tuple[str, ...] | None:
+    """Other services are left out, because each change of the result runs nft in all callers."""
+    if traffic.mtls is not MtlsMode.STRICT or not traffic.holders:
+        return None
+    tasks = (*traffic.endpoints, *traffic.draining, *traffic.starting)
+    return tuple(sorted({each.address for each in tasks if each.proxied}))
 
 
 def _tcp_ports(traffic: ServiceTraffic) -> tuple[Port, ...]:

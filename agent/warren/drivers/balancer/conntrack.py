@@ -7,10 +7,10 @@ Only stale entries are deleted; the table is never flushed.
 
 A TCP connection must survive as long as its task runs, even while the task drains. Once the task is
 gone, nothing responds on the connection, especially after a power loss, and for minutes its entry
-also captures new connections from the same client port. After the entry is deleted, the client's
-packets reach another task, which resets the unknown connection. If the handshake had not completed,
-the client's next SYN opens a new connection. A task marked as lost may still be running if only its
-agent has died, so its connections are kept for as long as it responds.
+also captures new connections from the same client port. `resets.py` resets it, and its entry is
+deleted. If the handshake had not completed, the client's next SYN opens a new connection. A task
+marked as lost may still be running if only its agent has died, so its connections are kept for as
+long as it responds.
 
 The address of a peered cluster's export is treated like a task that runs while its link is up.
 """
@@ -21,10 +21,9 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from functools import cache
 from ipaddress import IPv4Address, IPv4Network
-from pathlib import Path
 from typing import NamedTuple
 
-from warren.drivers.balancer import conntrack_entries
+from warren.drivers.balancer import conntrack_entries, resets
 from warren.drivers.balancer.plan import ANY_PORT, Frontend
 from warren.drivers.balancer.route import local_addresses
 from warren.drivers.balancer.scoped_plan import ScopedFrontend
@@ -41,15 +40,7 @@ Endpoints = Mapping[Frontend, Set[tuple[str, int]]]
 _FLOW = re.compile(
     r"src=\S+ dst=(\S+) sport=\d+ dport=(\d+) .*?src=(\S+) dst=\S+ sport=(\d+) dport=\d+"
 )
-_ESTABLISHED = re.compile(r"^tcp +6 +(\d+) ESTABLISHED src=.* src=(\S+) dst=", re.MULTILINE)
-_ESTABLISHED_SECONDS = Path("/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_established")
-"""The sysctl for how long conntrack keeps an established connection after its last packet. The
-timeout drops to a few minutes while sent data is unacknowledged.
-"""
-RECENT_ACK_SECONDS = 3
-"""A task counts as alive if it acknowledged data within this time. The value is below the minimum
-time it takes to detect that a host has lost power.
-"""
+_DIRECTION = re.compile(r"src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)")
 
 
 class Flow(NamedTuple):
@@ -64,10 +55,13 @@ class Flow(NamedTuple):
 class Conntrack:
     """Runs the `conntrack` program, which filters in C, because a busy host has many flows."""
 
-    def __init__(self, command: str = "conntrack") -> None:
+    def __init__(self, command: str = "conntrack", nft: Sequence[str] = ("nft",)) -> None:
         self._command = command
+        self._nft = nft
         self.link_addresses: Set[str] = frozenset()
         """The addresses of peers' exports that flows may have been translated to."""
+        self._responding: Set[str] | None = None
+        """The removed tasks that responded in the last scan, or None before the first one."""
 
     async def reconcile(
         self, config: BalancerConfig, endpoints: Endpoints, scoped: Sequence[ScopedFrontend] = ()
@@ -84,25 +78,39 @@ class Conntrack:
         return len(found)
 
     async def end_connections(
-        self, config: BalancerConfig, task_exists: Callable[[str], bool]
+        self,
+        config: BalancerConfig,
+        task_exists: Callable[[str], bool],
+        removed: Set[str] = frozenset(),
     ) -> bool:
-        """Deletes TCP connections to removed tasks and returns True if none remain.
+        """Ends the TCP connections to removed tasks, and returns True if none remain.
 
-        The connections of a removed task that still responds are kept.
+        The connections of a removed task that still responds are kept. `removed` has the addresses
+        that have lost their last task since the previous call.
         """
-        stdout = await self._list(Protocol.TCP)
-        lines = conntrack_entries.open_entries(stdout)
+        lines = conntrack_entries.open_entries(await self._list(Protocol.TCP))
         entries = {line: flow for line in lines for flow in _parse_flows(line)}
-        flows = set(entries.values())
-        if not flows:
-            return True
-        responsive = responsive_addresses(stdout, _established_seconds())
-        local = await local_addresses()
-        found = dangling_connections(flows, config, task_exists, local, links=self.link_addresses)
-        dead = {flow for flow in found if flow.reply_address not in responsive}
-        await conntrack_entries.delete(line for line, flow in entries.items() if flow in dead)
-        _log_deletion(Protocol.TCP, dead)
-        return dead == found
+        flows, local, links = set(entries.values()), await local_addresses(), self.link_addresses
+        found = dangling_connections(flows, config, task_exists, local, links=links)
+        # Other addresses may belong to tasks that never were endpoints, such as those of jobs. A
+        # new process cannot tell which, and probes them once.
+        watched = {*links, *removed, *(self._responding or ())}
+        networks = config.task_networks if self._responding is None else ()
+        direct = direct_connections(flows, task_exists, local, watched, networks)
+        dangling = {line: flow for line, flow in entries.items() if flow in found or flow in direct}
+        established = [_parse_connection(line) for line in dangling if " ESTABLISHED " in line]
+        suspects = {each.reply.source for each in established}
+        waiting = {
+            line: flow
+            for line, flow in dangling.items()
+            if flow.reply_address in suspects and " SYN_SENT " not in line
+        }
+        await _delete({k: v for k, v in dangling.items() if k not in waiting and v in found})
+        alive = await resets.reset_lost(established, self._nft) if established else frozenset()
+        await _delete({k: v for k, v in waiting.items() if v.reply_address not in alive})
+        # A node outlives its host-network task, and has connections of its own.
+        self._responding = {each for each in alive & watched if not _is_node(each, config)}
+        return not self._responding and alive.isdisjoint(flow.reply_address for flow in found)
 
     async def _list(self, protocol: Protocol) -> str:
         # Without a family, conntrack also lists IPv6 flows, which never go to tasks.
@@ -111,6 +119,11 @@ class Conntrack:
         if code:
             raise DriverError(f"cannot list conntrack entries: {stderr}")
         return stdout
+
+
+async def _delete(entries: Mapping[str, Flow]) -> None:
+    await conntrack_entries.delete(entries)
+    _log_deletion(Protocol.TCP, set(entries.values()))
 
 
 def _log_deletion(protocol: Protocol, flows: Set[Flow]) -> None:
@@ -143,19 +156,12 @@ def _parse_flows(stdout: str) -> Iterable[Flow]:
     )
 
 
-def _established_seconds() -> int:
-    try:
-        return int(_ESTABLISHED_SECONDS.read_text())
-    except (OSError, ValueError) as error:
-        raise DriverError(
-            f"cannot read the conntrack timeout for TCP connections: {error}"
-        ) from error
-
-
-def responsive_addresses(stdout: str, established_seconds: int) -> set[str]:
-    """Returns the addresses that recently acknowledged all data sent on a connection."""
-    since = established_seconds - RECENT_ACK_SECONDS
-    return {match[2] for match in _ESTABLISHED.finditer(stdout) if int(match[1]) >= since}
+def _parse_connection(line: str) -> resets.Connection:
+    original, reply = (
+        resets.Direction(source, destination, int(source_port), int(port))
+        for source, destination, source_port, port in _DIRECTION.findall(line)
+    )
+    return resets.Connection(original, reply)
 
 
 def stale_flows(
@@ -237,6 +243,32 @@ def dangling_connections(
             or _is_to_export(flow, config)
         )
     }
+
+
+def direct_connections(
+    flows: Iterable[Flow],
+    task_exists: Callable[[str], bool],
+    local: Set[str],
+    addresses: Set[str],
+    networks: Sequence[str] = (),
+) -> set[Flow]:
+    """Returns the untranslated connections, such as those of proxies, to the addresses and networks
+    that have no task.
+    """
+    direct = [each for each in flows if each.reply_address == each.destination]
+    gone = {
+        address
+        for address in {each.destination for each in direct} - local
+        if not task_exists(address)
+        and (
+            address in addresses or any(IPv4Address(address) in _network(each) for each in networks)
+        )
+    }
+    return {each for each in direct if each.destination in gone}
+
+
+def _is_node(address: str, config: BalancerConfig) -> bool:
+    return bool(config.mesh_network) and IPv4Address(address) in _network(config.mesh_network)
 
 
 def _is_to_export(flow: Flow, config: BalancerConfig) -> bool:

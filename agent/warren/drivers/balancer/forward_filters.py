@@ -21,6 +21,7 @@ _OWN_TABLES = (
     "warren_ipv6",
     "warren_ports",
     "warren_protection",
+    "warren_resets",
 )
 _LEGACY_TABLES = Path("/proc/net/ip_tables_names")
 

@@ -62,7 +62,7 @@ class Nftables:
         running in the background.
         """
         self._command = tuple(command)
-        self._conntrack = conntrack or Conntrack()
+        self._conntrack = conntrack or Conntrack(nft=command)
         self._listeners = Listeners()
         self._scoped = ScopedTable(command)
         self._layout = LAYOUTS[layout]() if layout else None
@@ -82,6 +82,8 @@ class Nftables:
         """True if UDP flows may exist. Initially, an earlier process may have left some."""
         self._may_dangle = True
         """True if connections to removed tasks may exist, which is also assumed initially."""
+        self._removed: set[str] = set()
+        """The addresses of the tasks that have been removed since the last scan began."""
         self._scanned_at = -scan_interval_s
         """The event loop time of the last connection scan."""
         self._scan_interval_s = scan_interval_s
@@ -196,7 +198,7 @@ class Nftables:
         """Checks the marker in the kernel, and reloads the table if it is out of date."""
         await ensure_route(config)
         contents = await self._contents(self._rules)
-        if contents is None or self._marker not in contents.split():
+        if contents is None or IPv6Address(self._marker) not in _addresses_in(contents):
             await self._load(config, layout, has_rules=contents is not None)
         self._is_in_kernel = True
 
@@ -234,8 +236,7 @@ class Nftables:
         digest = self._digest
         if config is not None:
             digest += zlib.crc32(" ".join(config.extra_task_networks).encode())
-            # nft would list an address with only 32 low bits in IPv4 notation.
-            digest += zlib.crc32(config.export_network.encode()) << 96
+            digest += zlib.crc32((config.export_network + config.ingress_user).encode()) << 96
         return str(IPv6Address(digest % 2**128))
 
     async def _contents(self, rules: Rules) -> str | None:
@@ -281,21 +282,28 @@ class Nftables:
         self._had_udp = bool(endpoints or scoped)
 
     async def _end_connections(self, config: BalancerConfig, changes: PlanDiff) -> None:
-        """Deletes the conntrack entries of connections to removed tasks.
+        """Ends the connections to removed tasks. The scan continues in the background."""
+        if not config.ends_connections:
+            return
+        self._removed |= changes.gone
+        self._collect_scan()
+        if (self._may_dangle or self._removed) and self._scan is None:
+            self._may_dangle = False
+            is_due = asyncio.get_running_loop().time() >= self._scanned_at + self._scan_interval_s
+            self._scan = asyncio.create_task(self._scan_connections(config))
+            await asyncio.wait([self._scan], timeout=self._scan_wait_s if is_due else 0)
+            self._collect_scan()
 
-        If the last scan was too recent, this is left to the next call, at most a few seconds later.
-        """
-        self._may_dangle |= bool(changes.gone)
-        self._collect_scan()
-        now = asyncio.get_running_loop().time()
-        if not config.ends_connections or not self._may_dangle or self._scan is not None:
-            return
-        if now - self._scanned_at < self._scan_interval_s:
-            return
-        self._scanned_at, self._may_dangle = now, False
-        self._scan = asyncio.create_task(self._conntrack.end_connections(config, self._plan.has))
-        await asyncio.wait([self._scan], timeout=self._scan_wait_s)
-        self._collect_scan()
+    async def _scan_connections(self, config: BalancerConfig) -> bool:
+        """Scans until no more tasks have been removed. Returns True if no connection remains."""
+        loop = asyncio.get_running_loop()
+        while True:
+            await asyncio.sleep(self._scanned_at + self._scan_interval_s - loop.time())
+            self._scanned_at, removed, self._removed = loop.time(), self._removed, set()
+            config = self._config or config
+            is_clean = await self._conntrack.end_connections(config, self._plan.has, removed)
+            if not self._removed:
+                return is_clean
 
     def _collect_scan(self) -> None:
         """Collects the result of the scan if it has finished, and re-raises its exception."""
@@ -318,6 +326,11 @@ class Nftables:
 
     async def _nft(self, *arguments: str, text: str = "") -> tuple[int, str, str]:
         return await run((*self._command, *arguments), text)
+
+
+def _addresses_in(listing: str) -> set[IPv6Address]:
+    """Returns the elements of a set. nft and Python write some addresses differently."""
+    return {IPv6Address(each) for each in listing.replace(",", " ").split() if each.count(":") > 1}
 
 
 def _differ(before: Mapping[str, ServiceTraffic], after: Mapping[str, ServiceTraffic]) -> bool:

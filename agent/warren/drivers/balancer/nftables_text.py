@@ -11,13 +11,16 @@ whereas a rejection is final.
 """
 
 import hashlib
+import pwd
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Protocol
 
 from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff, Share
 from warren.drivers.ports import BalancerConfig
 from warren.model.links import BORDER_INTERFACE
+from warren.model.proxies import proxy_source
 
 TABLE = "ip warren"
 SOURCE_HASH = "jhash ip saddr mod 10000 seed 0x77617272"
@@ -78,7 +81,12 @@ def rules(config: BalancerConfig, layout: Layout) -> Rules:
 def fixed_part(config: BalancerConfig) -> BalancerConfig:
     """Returns the configuration without the parts that `network_rules` can change."""
     return replace(
-        config, extra_task_networks=(), export_network="", own_addresses=(), own_ports=()
+        config,
+        extra_task_networks=(),
+        export_network="",
+        own_addresses=(),
+        own_ports=(),
+        ingress_user="",
     )
 
 
@@ -184,6 +192,17 @@ def _translated(config: BalancerConfig) -> Iterator[str]:
         yield f"ip daddr {address} goto published"
 
 
+def _ingress_source(config: BalancerConfig) -> Iterator[str]:
+    """Keeps a host-network task on an ingress node from taking the ingress for a local client."""
+    if config.ingress_user and config.mesh_network:
+        with suppress(KeyError):  # No ingress runs without its user.
+            uid, source = (
+                pwd.getpwnam(config.ingress_user).pw_uid,
+                proxy_source(config.task_network),
+            )
+            yield f'oifname "lo" ip daddr {config.mesh_network} meta skuid {uid} snat to {source}'
+
+
 def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
     """Returns the rules of the chains that depend on the task networks.
 
@@ -212,7 +231,10 @@ def _task_chains(config: BalancerConfig, networks: tuple[str, ...]) -> dict[str,
     )
     clamped = (f"oifname {mesh}", *(f"ip daddr {network}" for network in networks))
     return {
-        "postrouting": tuple(f"{match} masquerade fully-random" for match in masqueraded),
+        "postrouting": (
+            *(f"{match} masquerade fully-random" for match in masqueraded),
+            *_ingress_source(config),
+        ),
         "forward": (
             *(f"ct state new tcp flags & syn == 0 {match} goto refuse" for match in balanced),
             *(f"{match} tcp flags syn tcp option maxseg size set rt mtu" for match in clamped),

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 
 from warren.drivers.edge import replies, tls
 from warren.drivers.edge.replies import Pages, respond
-from warren.drivers.edge.syntax import NOTHING, host_lookup, quote, section, source_acl
+from warren.drivers.haproxy.syntax import NOTHING, host_lookup, quote, section, source_acl
 from warren.model.ingress import PasswordHash, ProxyConfig, Site
 from warren.model.routes import ForwardAuth, RateLimit
 from warren.model.units import format_bytes

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from warren.drivers.edge.syntax import source_acl
+from warren.drivers.haproxy.syntax import source_acl
 from warren.model.ingress import ProxyConfig
 from warren.model.proxies import CALLER_HEADER
 

@@ -19,7 +19,8 @@ from warren.drivers.edge import (
 )
 from warren.drivers.edge.routing import PASSTHROUGH, Routing
 from warren.drivers.edge.settings import HostSettings
-from warren.drivers.edge.syntax import map_file
+from warren.drivers.haproxy import workarounds
+from warren.drivers.haproxy.syntax import map_file
 from warren.model.ingress import ProxyConfig, RouteMode
 
 CONFIGURATION = "haproxy.cfg"
@@ -45,8 +46,9 @@ def render(config: ProxyConfig, host_settings: HostSettings) -> RenderedConfig:
     head = settings.head(host_settings, config) + access.user_lists(config)
     head += frontend.sections(host_settings, config, routing)
     parts, owners, line = [head], [], head.count("\n") + 1
+    guarded = {site.route.service for site in config.sites.values() if site.has_rules}
     for site in config.sites.values():
-        part = sites.section(config, site)
+        part = sites.section(config, site, is_guarded=site.route.service in guarded)
         owners.append((line, site.name))
         parts.append(part)
         line += part.count("\n")
@@ -69,6 +71,7 @@ def render(config: ProxyConfig, host_settings: HostSettings) -> RenderedConfig:
         **tls.files(config, routing.reachable),
         **replies.files(config),
         **scripts.files(config, CONFIGURATION),
+        **workarounds.files(CONFIGURATION),
     }
     return RenderedConfig(files=files, owners=tuple(owners))
 

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from warren.drivers.edge import clients, logs, passthrough, replies, rollouts, tls, well_known
 from warren.drivers.edge.routing import PASSTHROUGH, UNSERVED, Routing
 from warren.drivers.edge.settings import HostSettings
-from warren.drivers.edge.syntax import section
+from warren.drivers.haproxy.syntax import section
 from warren.model.ingress import ProxyConfig
 from warren.model.units import format_bytes
 

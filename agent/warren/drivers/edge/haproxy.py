@@ -30,14 +30,15 @@ from warren.drivers.edge import (
     reloads,
     runtime_api,
     statistics,
+    tls,
 )
 from warren.drivers.edge.changes import Change, SetCertificate
 from warren.drivers.edge.config_versions import StoredConfig
 from warren.drivers.edge.files import RenderedConfig
 from warren.drivers.edge.master import UNIT, HAProxyProcesses
 from warren.drivers.edge.rejections import Rejections
-from warren.drivers.edge.runtime_api import NotRunning
 from warren.drivers.edge.settings import HostSettings
+from warren.drivers.haproxy.sockets import NotRunning
 from warren.drivers.ports import IngressReport, IngressStats
 from warren.model.errors import DriverError
 from warren.model.ingress import ProxyConfig
@@ -89,7 +90,6 @@ class HAProxy:
         self._host_settings = place or HostSettings(
             run_dir=str(run_dir), user=user, ipv6=Path("/proc/net/if_inet6").exists()
         )
-        self._admin = run_dir / "admin.sock"
         self._processes = HAProxyProcesses(run_dir)
         self._versions = config_versions.ConfigVersions(directory)
         self._restart = restart
@@ -190,7 +190,7 @@ class HAProxy:
     async def figures(self) -> IngressStats:
         try:
             # Only backends are needed, and each has many rows of server slots.
-            text = await runtime_api.query(self._admin, "show stat -1 2 -1")
+            text = await self._processes.query("show stat -1 2 -1")
             old = await self._processes.old()
         except DriverError:
             return IngressStats()
@@ -243,7 +243,7 @@ class HAProxy:
         if self._reload_task is not None:
             self._sent_during_reload += updates
         try:
-            await runtime_api.execute(self._admin, runtime_api.commands(others, states))
+            await self._processes.execute(runtime_api.commands(others, states))
             accepted = tuple([each for each in certificates if await self._set_certificate(each)])
         except DriverError:
             self._running, self._process = None, 0  # The next call resends all state.
@@ -254,7 +254,8 @@ class HAProxy:
 
     async def _set_certificate(self, change: SetCertificate) -> bool:
         """Sends a certificate and returns True if HAProxy accepted it."""
-        reason = await runtime_api.replace_certificate(self._admin, change)
+        name = tls.certificate_name(change.secret)
+        reason = await self._processes.replace_certificate(name, change.certificate.pem)
         if reason:
             self._rejections.reject_certificate(change.secret, change.certificate, reason)
         return not reason
@@ -296,10 +297,10 @@ class HAProxy:
         try:
             served, rendered = await self._write_valid()
             self._reloaded_at = asyncio.get_running_loop().time()
-            reason = await self._processes.reload()
-            if reason:
+            if not await self._processes.reload():
                 raise DriverError(
-                    f"HAProxy reload {reason}; the previous configuration is still active"
+                    f"HAProxy reload failed (see journalctl -u {UNIT}); the previous configuration "
+                    "is still active"
                 )
         except DriverError:
             async with self._lock:

@@ -1,9 +1,4 @@
-"""Queries HAProxy's processes and reloads them through the master CLI.
-
-Before version 3.0, the master does not report the result of `reload`, and its socket is briefly
-unavailable after each worker starts. The process list is therefore polled until it shows the
-result.
-"""
+"""Queries and stops the HAProxy processes of an ingress node."""
 
 import asyncio
 import os
@@ -12,17 +7,14 @@ import signal
 from contextlib import suppress
 from pathlib import Path
 
-from warren.drivers.edge import runtime_api
 from warren.drivers.edge.reloads import OldProcess
-from warren.drivers.edge.runtime_api import NotRunning
+from warren.drivers.haproxy.sockets import POLL_INTERVAL, NotRunning, Sockets
 
 UNIT = "warren-edge.service"
 START_TIMEOUT = 60.0
 """The timeout for a start or reload. It allows for thousands of certificates on a busy host."""
-_POLL_INTERVAL = 0.02
-_MASTER = re.compile(r"^\d+\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?", re.MULTILINE)
+_RESPONSE_TIMEOUT = 10.0
 _PROCESS = re.compile(r"^Pid: (\d+)$", re.MULTILINE)
-_WORKER = re.compile(r"^(\d+)\s+worker\s+(\d+)", re.MULTILINE)
 _PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 
 
@@ -37,16 +29,16 @@ def stop(process: OldProcess) -> None:
         os.kill(process.pid, signal.SIGTERM)
 
 
-class HAProxyProcesses:
+class HAProxyProcesses(Sockets):
     """The master and worker processes of one HAProxy instance."""
 
     def __init__(self, run_dir: Path) -> None:
-        self._admin, self._master = run_dir / "admin.sock", run_dir / "master.sock"
+        super().__init__(run_dir, response_timeout=_RESPONSE_TIMEOUT, reload_timeout=START_TIMEOUT)
 
     async def find(self) -> int:
         """Returns the PID of the worker that accepts new connections, or 0 if there is none."""
         try:
-            found = _PROCESS.search(await runtime_api.query(self._admin, "show info"))
+            found = _PROCESS.search(await self.query("show info"))
         except NotRunning:
             return 0
         return int(found[1]) if found else 0
@@ -56,54 +48,18 @@ class HAProxyProcesses:
         try:
             async with asyncio.timeout(START_TIMEOUT):
                 while not (process := await self.find()):  # noqa: ASYNC110 - no event
-                    await asyncio.sleep(_POLL_INTERVAL)
+                    await asyncio.sleep(POLL_INTERVAL)
         except TimeoutError:
             raise NotRunning(f"HAProxy did not start; see journalctl -u {UNIT}") from None
         return process
 
-    async def list(self) -> str:
-        """Returns the master's process list."""
-        loop = asyncio.get_running_loop()
-        end = loop.time() + START_TIMEOUT
-        while True:
-            try:
-                return await runtime_api.query(self._master, "show proc")
-            except NotRunning:
-                if loop.time() > end:
-                    raise
-            await asyncio.sleep(_POLL_INTERVAL)
-
     async def old(self) -> tuple[OldProcess, ...]:
         """Returns the workers that earlier reloads left running, oldest first."""
-        found = _WORKER.findall((await self.list()).partition("# old workers")[2])
-        found.sort(key=lambda pid_and_reloads: -int(pid_and_reloads[1]))
-        return tuple(OldProcess(pid=int(pid), memory_bytes=_memory_bytes(pid)) for pid, _ in found)
-
-    async def reloads(self) -> tuple[int, int]:
-        """Returns the total number of reloads, and the number of consecutive recent failures."""
-        found = _MASTER.search(await self.list())
-        if found is None:
-            raise NotRunning("cannot find the reload count in HAProxy's process list")
-        return int(found[1]), int(found[2] or 0)
-
-    async def reload(self) -> str:
-        """Reloads HAProxy. Returns an empty string, or the reason why the old worker stays
-        active.
-        """
-        count, _ = await self.reloads()
-        await runtime_api.query(self._master, "reload")
-        try:
-            async with asyncio.timeout(START_TIMEOUT):
-                while True:
-                    new_count, failed = await self.reloads()
-                    if new_count != count:
-                        return f"failed (see journalctl -u {UNIT})" if failed else ""
-                    await asyncio.sleep(_POLL_INTERVAL)
-        except TimeoutError:
-            return f"did not finish within {START_TIMEOUT:.0f} s"
+        found = (await self.processes()).old_workers
+        return tuple(OldProcess(pid=pid, memory_bytes=_memory_bytes(pid)) for pid in found)
 
 
-def _memory_bytes(pid: str) -> int:
+def _memory_bytes(pid: int) -> int:
     """Returns the resident memory without shared libraries, or 0 if the process has exited."""
     try:
         _, resident, shared, *_ = Path(f"/proc/{pid}/statm").read_text().split()

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 
 from warren.drivers.edge import clients, logs, rollouts
 from warren.drivers.edge.settings import HostSettings
-from warren.drivers.edge.syntax import NOTHING, host_lookup, map_file, section, set_parent
+from warren.drivers.haproxy.syntax import NOTHING, host_lookup, map_file, section, set_parent
 from warren.model.ingress import ProxyConfig
 from warren.model.routes import RouteTls
 

@@ -3,7 +3,7 @@
 import hashlib
 from collections.abc import Mapping
 
-from warren.drivers.edge.syntax import quote
+from warren.drivers.haproxy.syntax import quote
 from warren.model.ingress import ProxyConfig, Site
 
 Pages = Mapping[str, str]

@@ -6,7 +6,7 @@ generated key.
 
 from collections.abc import Iterator, Mapping
 
-from warren.drivers.edge.syntax import quote
+from warren.drivers.haproxy.syntax import quote
 from warren.model.ingress import Site
 from warren.model.routes import Hsts
 

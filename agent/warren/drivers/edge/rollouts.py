@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 
-from warren.drivers.edge.syntax import quote, source_acl
+from warren.drivers.haproxy.syntax import quote, source_acl
 from warren.model.assignments import PinnedSources
 from warren.model.ingress import NEW, WAITING, ProxyConfig
 from warren.model.routes import RouteTls

@@ -8,7 +8,7 @@ if it has dot segments.
 from collections.abc import Iterator, Mapping
 
 from warren.drivers.edge import hosts, replies
-from warren.drivers.edge.syntax import NOTHING, host_lookup, map_file, set_parent
+from warren.drivers.haproxy.syntax import NOTHING, host_lookup, map_file, set_parent
 from warren.model.ingress import ProxyConfig, Site
 from warren.model.routes import RouteTls
 from warren.model.web_addresses import ANY_HOST

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 
 from warren.config import EDGE_USER
 from warren.drivers.edge import replies, scripts
-from warren.drivers.edge.syntax import section
+from warren.drivers.haproxy import workarounds
+from warren.drivers.haproxy.syntax import section
 from warren.model.ingress import ProxyConfig, Site
 
 _OVERSIZE_FACTOR = 1.25
@@ -71,6 +72,7 @@ def head(host_settings: HostSettings, config: ProxyConfig) -> str:
     """Returns the sections that precede the frontends."""
     text = "# Written by warren-worker at each change: what is changed here is lost.\n"
     text += section("global", _global(host_settings, config))
+    text += workarounds.sections(per_thread=True)
     if any(site.route.route.rate_limit for site in config.sites.values()):
         # A new process receives the clients' request counts from the old one.
         text += section(

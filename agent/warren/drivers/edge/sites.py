@@ -3,7 +3,8 @@
 import zlib
 from collections.abc import Iterator
 
-from warren.drivers.edge import access, replies, rewrites, settings, syntax, tls
+from warren.drivers.edge import access, replies, rewrites, settings, tls
+from warren.drivers.haproxy import syntax, tunnels, workarounds
 from warren.model.ingress import NEW, WAITING, ProxyConfig, Server, Site
 from warren.model.routes import ProxyProtocol, Route, RouteAffinity, RouteProtocol, RouteTls
 
@@ -12,8 +13,8 @@ _TUNNEL_MS = 3_600_000
 _PROXY_HEADERS = {ProxyProtocol.V1: "send-proxy", ProxyProtocol.V2: "send-proxy-v2"}
 
 
-def section(config: ProxyConfig, site: Site) -> str:
-    """Returns all backends of a site."""
+def section(config: ProxyConfig, site: Site, *, is_guarded: bool) -> str:
+    """Returns all backends of a site. `is_guarded` is true if a route of its service has rules."""
     text = access.tables(site)
     if site.route.redirect:
         rules = (*access.rules(config, site), *rewrites.for_redirect(site))
@@ -21,7 +22,8 @@ def section(config: ProxyConfig, site: Site) -> str:
     defaults = " from tcp" if site.route.route.tls is RouteTls.PASSTHROUGH else ""
     for pool in (site.name, site.name + NEW, site.name + WAITING):
         if pool in config.pools:
-            text += syntax.section(f"backend {pool}{defaults}", _pool(config, site, pool))
+            lines = _pool(config, site, pool, is_guarded=is_guarded)
+            text += syntax.section(f"backend {pool}{defaults}", lines)
     return text
 
 
@@ -30,7 +32,7 @@ def server_name(slot: int) -> str:
     return f"t{slot + 1}"
 
 
-def _pool(config: ProxyConfig, site: Site, pool: str) -> Iterator[str]:
+def _pool(config: ProxyConfig, site: Site, pool: str, *, is_guarded: bool) -> Iterator[str]:
     route, is_waiting = site.route.route, pool.endswith(WAITING)
     timeout_ms = round(route.timeout.total_seconds() * 1000)
     if is_waiting:
@@ -42,20 +44,26 @@ def _pool(config: ProxyConfig, site: Site, pool: str) -> Iterator[str]:
     if route.tls is RouteTls.PASSTHROUGH:
         yield from access.connection_rules(site)
     else:
-        yield from _request_rules(config, site)
-    if options := " ".join(_server_options(route)):
+        yield from _request_rules(config, site, is_guarded=is_guarded)
+    if site.may_use_http2:
+        yield from workarounds.http2_backend(_tls_server_name(route))
+    if options := " ".join(_server_options(site)):
         yield f"default-server {options}"
     yield from (_server(number, server) for number, server in enumerate(config.pools[pool]))
     if site.virtual or is_waiting:
         yield f"server virtual {site.virtual or '127.0.0.1:1'} no-check backup"
 
 
-def _request_rules(config: ProxyConfig, site: Site) -> Iterator[str]:
+def _request_rules(config: ProxyConfig, site: Site, *, is_guarded: bool) -> Iterator[str]:
     route = site.route.route
     if route.error_pages:
         yield from settings.upstream_errors(replies.pages_of(config, site))
     yield from access.rules(config, site)
     yield from rewrites.for_tasks(site)
+    yield from tunnels.rules(
+        lambda status, text: replies.respond(status, text, {}),
+        only_websocket="the service has access rules" if is_guarded else "",
+    )
     if route.affinity is RouteAffinity.COOKIE:
         # Clients send the cookie to all routes of a host, and its value is valid for only one.
         suffix = "" if route.path == "/" else f"-{zlib.crc32(route.path.encode()):08x}"
@@ -64,13 +72,21 @@ def _request_rules(config: ProxyConfig, site: Site) -> Iterator[str]:
         yield f"dynamic-cookie-key {site.name}"
 
 
-def _server_options(route: Route) -> Iterator[str]:
+def _tls_server_name(route: Route) -> str:
+    if route.protocol is not RouteProtocol.HTTPS:
+        return ""
+    return f"str({route.task_server_name})" if route.task_server_name else "var(txn.host)"
+
+
+def _server_options(site: Site) -> Iterator[str]:
+    route = site.route.route
     if route.protocol is RouteProtocol.H2:
         yield "proto h2"
+    elif route.protocol is RouteProtocol.HTTP and site.is_http2_port:
+        yield "proto h2 ws h1"  # Few servers accept a WebSocket over HTTP/2.
     if route.protocol is RouteProtocol.HTTPS:
-        name = f"str({route.task_server_name})" if route.task_server_name else "var(txn.host)"
         # Checks have no SNI, so they only connect.
-        yield f"ssl alpn h2,http/1.1 sni {name} no-check-ssl"
+        yield "ssl alpn h2,http/1.1 no-check-ssl"
         ca = route.task_ca_secret
         yield f"verify required ca-file {tls.ca_name(ca)}" if ca else "verify none"
     if route.proxy_protocol in _PROXY_HEADERS:

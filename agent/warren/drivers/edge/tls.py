@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from warren.drivers.edge import hosts
-from warren.drivers.edge.syntax import NOTHING, map_file
+from warren.drivers.haproxy.syntax import NOTHING, map_file
 from warren.model.ingress import ProxyConfig
 from warren.model.web_addresses import ANY_HOST, patterns_for
 

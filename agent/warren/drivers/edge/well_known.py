@@ -7,7 +7,7 @@ sends another thumbprint cannot cause reloads.
 from collections.abc import Iterator, Mapping
 
 from warren.drivers.edge import replies
-from warren.drivers.edge.syntax import host_lookup, map_file, section, set_parent
+from warren.drivers.haproxy.syntax import host_lookup, map_file, section, set_parent
 from warren.model.ingress import READY_PATH, HostState, ProxyConfig
 
 HOSTS = "hosts.map"

@@ -11,7 +11,7 @@ from datetime import timedelta
 from functools import cache
 from pathlib import Path
 
-from warren.drivers.edge.syntax import quote
+from warren.drivers.haproxy.syntax import quote
 from warren.drivers.proxy import replies, statistics
 from warren.model.proxies import AppProtocol, TrafficPolicy
 from warren.model.units import format_duration
@@ -53,7 +53,7 @@ def outbound(name: str, protocol: AppProtocol, policy: TrafficPolicy) -> Iterato
     if protocol is AppProtocol.TCP:
         yield from _tcp_failures(policy)
         return
-    yield from _outbound_errors(protocol, policy)
+    yield from _outbound_errors(name, protocol, policy)
     yield from _retries(name, policy)
     yield from _http_failures(protocol, policy)
     if protocol is AppProtocol.GRPC:
@@ -71,8 +71,6 @@ def inbound(protocol: AppProtocol, policy: TrafficPolicy) -> Iterator[str]:
     yield "retries 0"
     if protocol is AppProtocol.TCP:
         return
-    # A request that its caller has given up on must not keep its share of the limit.
-    yield "option abortonclose"
     unavailable = "The called task does not accept connections on this port."
     if limit := policy.max_concurrent_requests:
         queue_is_full = f"if {{ queue ge {max(limit, _QUEUE_LENGTH_MIN)} }}"
@@ -91,9 +89,9 @@ def inbound_server(policy: TrafficPolicy) -> str:
     return f"maxconn {policy.max_concurrent_requests}"
 
 
-def refusal(text: str) -> str:
-    """Returns a rule that responds with 403. The caller appends the condition."""
-    return f"http-request deny {replies.reply(403, text)}"
+def refusal(status: int, text: str) -> str:
+    """Returns a rule that denies a request. The caller appends the condition."""
+    return f"http-request deny {replies.reply(status, text)}"
 
 
 def _silence(protocol: AppProtocol, policy: TrafficPolicy) -> timedelta:
@@ -107,11 +105,13 @@ def _timeout(kind: str, duration: timedelta) -> str:
     return f"timeout {kind} {math.ceil(min(duration, _ENDLESS) / timedelta(milliseconds=1))}ms"
 
 
-def _outbound_errors(protocol: AppProtocol, policy: TrafficPolicy) -> Iterator[str]:
+def _outbound_errors(name: str, protocol: AppProtocol, policy: TrafficPolicy) -> Iterator[str]:
+    refusing = "its tasks are not listening or unreachable or at their proxy.max_connections"
+    cause = f"%[nbsrv({name}),iif({refusing},no task is ready)]"
     timeout = format_duration(_silence(protocol, policy))
     texts = {
         502: "The called task closed the connection, or rejected this task's certificate.",
-        503: "The called service has no ready task that accepts the connection.",
+        503: f"Cannot connect to the called service: {cause}.",
         504: f"The called task was silent for its traffic_policy.timeout of {timeout}.",
     }
     return (f"http-error {replies.reply(code, text, protocol)}" for code, text in texts.items())

@@ -6,7 +6,7 @@ application's own, and becomes the status message for gRPC clients.
 
 from collections.abc import Iterator
 
-from warren.drivers.edge.syntax import quote
+from warren.drivers.haproxy.syntax import quote
 from warren.model.proxies import AppProtocol
 
 ERROR_HEADER = "Warren-Error"

@@ -6,6 +6,9 @@ from typing import NamedTuple
 from warren.model.ingress import Server
 from warren.model.proxy_plans import Listener, ProxyLayout
 
+MEMBER = "member"
+"""The server for calls to a task's own address. It connects to whichever address was called."""
+
 
 class Slot(NamedTuple):
     """An HAProxy server. It is in maintenance while `server` is None."""

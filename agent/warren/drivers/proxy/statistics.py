@@ -9,7 +9,8 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 
-from warren.drivers.edge.syntax import section
+from warren.drivers.haproxy.syntax import section
+from warren.drivers.proxy.servers import MEMBER
 from warren.model.proxies import INBOUND_PORT, OUTBOUND_PORTS
 from warren.model.proxy_stats import LATENCY_BOUNDS_MS, CallCounts, OutboundStats, ProxyStats
 
@@ -62,13 +63,15 @@ def parse(output: str, callees: Mapping[str, tuple[str, int]]) -> ProxyStats:
         for key, line in re.findall(r" key=(\S+) (.*)", rest)
     }
     totals = {name: int(value) for name, value in re.findall(r"(proc\.\S+): .*<(-?\d+)>", rest)}
+    frontends = [each["FRONTEND"] for each in rows.values() if "FRONTEND" in each]
     return ProxyStats(
         outbound=tuple(
             _outbound(callee, port, rows[name], _counts(rows[name], buckets.get(name), totals))
             for name, (callee, port) in callees.items()
             if name in rows
         ),
-        refused=sum(_refused(each["FRONTEND"]) for each in rows.values() if "FRONTEND" in each),
+        refused=sum(map(_refused, frontends)),
+        overflows=sum(int(each["dcon"] or 0) for each in frontends),
     )
 
 
@@ -97,7 +100,8 @@ def _counts(
 def _outbound(
     callee: str, port: int, rows: Mapping[str, _Row], counts: CallCounts
 ) -> OutboundStats:
-    servers = [row for row in rows.values() if row["type"] == "2" and row["status"] != "MAINT"]
+    slots = (row for name, row in rows.items() if row["type"] == "2" and name != MEMBER)
+    servers = [row for row in slots if row["status"] != "MAINT"]
     proxied = sum(row["addr"].endswith(f":{INBOUND_PORT}") for row in servers)
     ejected = (row["addr"].rpartition(":")[0] for row in servers if row["status"] == "DOWN")
     return OutboundStats(
@@ -112,5 +116,5 @@ def _outbound(
 
 
 def _refused(frontend: _Row) -> int:
-    columns = ("ssl_failed_handshake", "dcon", "dses", "dreq")
+    columns = ("ssl_failed_handshake", "dses", "dreq")
     return sum(int(frontend.get(column) or 0) for column in columns)

@@ -87,6 +87,12 @@ def of_proxies(stats: Mapping[str, ProxyStats], tasks: Iterable[Task]) -> tuple[
             [Sample(labels=labels, value=found.refused) for labels, found in proxies if found],
             kind=_COUNTER,
         ),
+        metric_family(
+            "proxy_overflows_total",
+            "Connections that a task's proxy rejected because it was at its connection limit.",
+            [Sample(labels=labels, value=found.overflows) for labels, found in proxies if found],
+            kind=_COUNTER,
+        ),
         *_of_outbound(
             [
                 ({**labels, "callee": each.callee, "port": str(each.port)}, each)

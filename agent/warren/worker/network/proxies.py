@@ -26,6 +26,7 @@ from warren.model.clusters import DefaultAccess
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.identities import TaskIdentity
 from warren.model.instances import Instance
+from warren.model.proxies import proxy_source
 from warren.model.proxy_plans import DesiredProxy
 from warren.model.proxy_stats import ProxyStats
 from warren.model.tasks import Task
@@ -134,7 +135,7 @@ class ProxyController:
             self._update(loop)
 
     def problem(self, task_id: str) -> str:
-        """Returns the reason why a task's running proxy is not up to date, or ""."""
+        """Returns the reason why a task's running proxy is not up to date or is full, or ""."""
         loop = self._loops.get(task_id)
         return loop.problem if loop is not None else ""
 
@@ -231,6 +232,7 @@ class ProxyController:
             identity=identity,
             settings=task.template.proxy,
             address=address,
+            source=proxy_source(assignment.spec.task_network),
         )
 
     def _on_identity(self, task_id: str) -> None:

@@ -85,7 +85,7 @@ class ProxyLoop:
         self.has_timed_out = False
         """True if the proxy has been failing for so long that the node no longer waits for it."""
         self.problem = ""
-        """The reason why the proxy is not up to date."""
+        """The reason why the proxy is not up to date, or rejects connections."""
         self.desired: DesiredProxy | None = None
         self._assignment: Assignment | None = None
         self._served: DesiredProxy | None = None
@@ -146,7 +146,7 @@ class ProxyLoop:
         self._changed.clear()
         if desired != self._served:
             self._served = None
-        await self._context.driver.apply(task_id, desired, self._load_rules)
+        warning = await self._context.driver.apply(task_id, desired, self._load_rules)
         self._served, self.has_timed_out = desired, False
         self._succeeded_at = asyncio.get_running_loop().time()
         if desired == self.desired:  # Later assignments have changed nothing for this proxy.
@@ -155,7 +155,7 @@ class ProxyLoop:
             self.applied = assignment
             self._context.on_applied()
         self._context.on_served(task_id, desired.identity)
-        self.problem = ""
+        self._record_problem(warning)
         self._report(HealthResult(healthy=True, at=self._context.now()))
 
     async def _load_rules(self) -> None:

@@ -62,6 +62,7 @@ class TrafficDrivers:
     ingress: Ingress | None = None
     ipv6: Ipv6Ports | None = None
     pinger: Ping | None = None
+    ingress_user: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -82,6 +83,7 @@ class _DesiredTraffic:
             and self.reserved_ports == other.reserved_ports
             and self.own_ports == other.own_ports
             and _export_network(old) == _export_network(new)
+            and (old.edge is None) == (new.edge is None)
             and old.tells_draining == new.tells_draining
             and endpoints.are_equal(self.services, other.services)
         )
@@ -337,6 +339,7 @@ class TrafficController:
             mesh_network=spec.mesh_network,
             gateway=dns.gateway(desired.assignment.mesh.subnet),
             ends_connections=desired.assignment.tells_draining,
+            ingress_user=self._drivers.ingress_user if desired.assignment.edge is not None else "",
             export_network=_export_network(desired.assignment),
             own_addresses=self._own_addresses,
             own_ports=desired.own_ports,

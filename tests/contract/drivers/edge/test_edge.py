@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 from warren.core.edge import plan
 from warren.drivers import commands
-from warren.drivers.edge import runtime_api
 from warren.drivers.edge.haproxy import HAProxy
 from warren.drivers.edge.master import HAProxyProcesses
 from warren.drivers.ports import IngressReport
@@ -359,9 +358,9 @@ async def test_concurrent_requests_per_task_are_limited(edge: Edge, process: Pro
 
 
 async def _wait_told(process: Process, command: str, words: str) -> None:
-    socket = process.run_dir / "admin.sock"
+    sockets = HAProxyProcesses(process.run_dir)
     async with asyncio.timeout(20):
-        while words not in await runtime_api.query(socket, command):  # noqa: ASYNC110 - nothing tells
+        while words not in await sockets.query(command):  # noqa: ASYNC110 - nothing tells
             await asyncio.sleep(0.02)
 
 

@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager
 import pytest
 from warren.core.edge import plan
 from warren.drivers.edge import access, changes, runtime_api
+from warren.drivers.haproxy.sockets import Sockets
 from warren.model.ingress import Users
 from warren.worker.network import edge_secrets
 
@@ -118,7 +119,7 @@ async def test_a_user_can_be_deleted_twice(edge, process):
     )
 
     for _ in range(2):
-        await runtime_api.execute(process.run_dir / "admin.sock", runtime_api.commands([gone], {}))
+        await Sockets(process.run_dir).execute(runtime_api.commands([gone], {}))
 
     assert await statuses("ann:secret") == [401]
 

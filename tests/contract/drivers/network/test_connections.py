@@ -3,8 +3,9 @@
 import asyncio
 import re
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from warren.drivers.balancer.nftables import Nftables
 from warren.model.assignments import ServiceTraffic
 from warren.model.services import Protocol
 
+from tests.contract.support import namespaces
 from tests.contract.support.balancer_network import (
     CONFIG,
     FIRST,
@@ -28,7 +30,6 @@ from tests.contract.support.balancer_network import (
 from tests.contract.support.namespaces import run
 
 ENDING = replace(CONFIG, ends_connections=True)
-REMEMBERED = Path("/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_established")
 PORT = 40001
 """The client's source port."""
 _CLIENT = f"""
@@ -39,6 +40,18 @@ sys.stdin.readline()
 try:
     connection.sendall(b"x")
     print("closed" if connection.recv(1) == b"" else "more")
+except ConnectionResetError:
+    print("reset")
+"""
+_WAITING_CLIENT = f"""
+import socket
+connection = socket.create_connection(("{NODE}", 80))
+connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+for option, value in (socket.TCP_KEEPIDLE, 1), (socket.TCP_KEEPINTVL, 5), (socket.TCP_KEEPCNT, 99):
+    connection.setsockopt(socket.IPPROTO_TCP, option, value)
+print(connection.makefile().readline().strip(), flush=True)
+try:
+    connection.recv(1)
 except ConnectionResetError:
     print("reset")
 """
@@ -81,11 +94,11 @@ def connected(network: Network) -> subprocess.Popen[str]:
     return client
 
 
-def age_connections() -> None:
-    """Makes existing connections appear idle by raising the timeout. The kernel stores only the
-    remaining time.
-    """
-    REMEMBERED.write_text(str(int(REMEMBERED.read_text()) + 10))
+@pytest.fixture
+def silence(network: Network) -> Iterator[Callable[[], None]]:
+    """Provides a function that makes the first task stop responding."""
+    yield partial(namespaces.silence, network.first)
+    run("nft flush ruleset", netns=network.first)
 
 
 async def test_a_connection_continues_while_its_task_drains(
@@ -114,13 +127,13 @@ async def test_a_connection_to_a_lost_task_continues_while_the_task_responds(
 
 @pytest.mark.parametrize("others", [(SECOND,), ()], ids=["others are there", "nobody is"])
 async def test_a_connection_to_a_task_that_has_gone_is_reset(
-    nftables: Nftables, network: Network, others: tuple[str, ...]
+    nftables: Nftables, network: Network, others: tuple[str, ...], silence
 ) -> None:
     await apply(nftables, a_service(FIRST))
     client = connected(network)
-    await apply(nftables, a_service(*others))  # The task was active a moment ago.
+    await apply(nftables, a_service(*others))  # The task still responds.
 
-    age_connections()
+    silence()
     await apply(nftables, a_service(*others))
 
     assert client.communicate("go\n", timeout=10)[0] == "reset\n"
@@ -128,20 +141,20 @@ async def test_a_connection_to_a_task_that_has_gone_is_reset(
 
 @pytest.mark.usefixtures("dead_host")
 async def test_the_reset_does_not_depend_on_a_task_on_another_host(
-    nftables: Nftables, network: Network
+    nftables: Nftables, network: Network, silence
 ) -> None:
     """The node must send the reset, because a task with a matching TIME_WAIT socket does not."""
     await apply(nftables, a_service(FIRST))
     client = connected(network)
 
-    age_connections()
+    silence()
     await apply(nftables, a_service(REMOTE))
 
     assert client.communicate("go\n", timeout=20)[0] == "reset\n"
 
 
 async def test_ipv6_flows_are_ignored_and_do_not_block_cleanup(
-    nftables: Nftables, network: Network
+    nftables: Nftables, network: Network, silence
 ) -> None:
     """Covers hosts with a stateful firewall, where the kernel also tracks IPv6 flows."""
     to_port = "-s fd00::1 -d fd00::2 --sport 40001 --dport 80 -t 600"
@@ -149,7 +162,7 @@ async def test_ipv6_flows_are_ignored_and_do_not_block_cleanup(
     run(f"conntrack -I -p tcp --state ESTABLISHED {to_port}")
     await apply(nftables, a_service(FIRST), a_service(FIRST, name="names", protocol=UDP))
     client = connected(network)
-    age_connections()
+    silence()
 
     await apply(nftables)
 
@@ -158,16 +171,73 @@ async def test_ipv6_flows_are_ignored_and_do_not_block_cleanup(
 
 
 async def test_a_new_process_resets_connections_left_by_an_earlier_one(
-    nftables: Nftables, network: Network
+    nftables: Nftables, network: Network, silence
 ) -> None:
     await apply(nftables, a_service(FIRST, SECOND))
     await apply(nftables, a_service(FIRST))
     client = connected(network)
 
-    age_connections()
+    silence()
     await apply(Nftables(layout="ranges", scan_wait_s=30), a_service(SECOND))
 
     assert client.communicate("go\n", timeout=10)[0] == "reset\n"
+
+
+async def test_keepalives_of_clients_do_not_make_a_lost_task_look_alive(
+    nftables: Nftables, network: Network, silence
+) -> None:
+    """The client sends nothing else, and learns of the loss all the same."""
+    await apply(nftables, a_service(FIRST))
+    client = network.start("-c", _WAITING_CLIENT, netns=network.client)
+    assert line(client).split()[1] == FIRST
+
+    silence()
+    await apply(nftables, a_service(SECOND))
+
+    assert client.communicate(timeout=10)[0] == "reset\n"
+    assert "warren_resets" not in run("nft list tables")
+
+
+async def test_a_connection_to_a_task_that_never_was_an_endpoint_outlasts_its_silence(
+    nftables: Nftables, network: Network, silence
+) -> None:
+    await apply(nftables, a_service(SECOND))
+    direct = _CLIENT.replace(f'"{NODE}", 80', f'"{FIRST}", 8080')
+    client = network.start("-c", direct, netns=network.second)
+    assert line(client).split()[1] == FIRST
+
+    silence()
+    await apply(nftables, a_service(REMOTE))
+    run("nft flush ruleset", netns=network.first)
+
+    assert client.communicate("go\n", timeout=10)[0] == "closed\n"
+
+
+@pytest.mark.usefixtures("no_rules")
+async def test_the_oldest_nft_resets_connections_too(
+    oldest_nft: Path, network: Network, silence
+) -> None:
+    nftables = Nftables((str(oldest_nft),), layout="linear", scan_interval_s=0, scan_wait_s=30)
+    await apply(nftables, a_service(FIRST))
+    client = network.start("-c", _WAITING_CLIENT, netns=network.client)
+    assert line(client).split()[1] == FIRST
+
+    silence()
+    await apply(nftables, a_service(SECOND))
+
+    assert client.communicate(timeout=10)[0] == "reset\n"
+
+
+async def test_a_table_with_extra_networks_and_no_services_is_not_reloaded(
+    nftables: Nftables,
+) -> None:
+    config = replace(CONFIG, extra_task_networks=("10.96.0.0/16",))
+    await nftables.apply(config, {})
+    before = run("nft -a list table ip warren")
+
+    await nftables.apply(config, {})
+
+    assert run("nft -a list table ip warren") == before
 
 
 async def test_a_client_that_waits_for_a_dead_host_reaches_another_task(

@@ -6,13 +6,14 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+import pytest
 from warren.drivers.proxy import config
 from warren.model import identities
 from warren.model.identities import TaskIdentity
-from warren.model.proxies import INBOUND_PORT
+from warren.model.proxies import INBOUND_PORT, MtlsMode
 from warren.model.services import Port
 
-from tests.contract.support import proxy_clients
+from tests.contract.support import proxy_clients, tunnels
 from tests.contract.support.proxy_clients import Connection
 from tests.contract.support.proxy_network import (
     CLUSTER,
@@ -117,16 +118,17 @@ async def test_each_request_on_a_kept_connection_is_authorized(mesh: ServiceMesh
     assert response.body == b"The certificate of brief has expired.\n"
 
 
-async def test_a_caller_cannot_upgrade_to_http2_past_the_authorization(mesh: ServiceMesh) -> None:
-    mesh.declare("api", HTTP, allow_from=("web",))
-    api, client = await mesh.start("api"), await mesh.start("client", proxied=False)
-    connection = await connect(client, api, an_identity(mesh.ca, "web"))
+@pytest.mark.parametrize("mode", MtlsMode)
+async def test_no_tunnel_passes_the_authorization(mesh: ServiceMesh, mode: MtlsMode) -> None:
+    mesh.declare("api", HTTP, allow_from=("web",), mtls=mode)
+    api, client = (
+        await mesh.start("api", tunnels.accept_any),
+        await mesh.start("client", proxied=False),
+    )
 
-    for protocols in ("h2c", "other, H2C"):
-        headers = {"Connection": "Upgrade", "Upgrade": protocols}
-        seen = (await connection.request(headers=headers)).seen
+    found = await tunnels.attempt_all(lambda: connect(client, api, an_identity(mesh.ca, "web")))
 
-        assert "h2c" not in str(seen["headers"]).lower()
+    assert found == tunnels.expected(only_websocket=mode is MtlsMode.STRICT)
 
 
 async def test_workers_have_no_access_to_the_directory(mesh: ServiceMesh) -> None:

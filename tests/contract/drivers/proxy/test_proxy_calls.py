@@ -1,15 +1,18 @@
 """Tests which task a call reaches through real proxies, and what its application sees."""
 
+import asyncio
 from collections import Counter
 from dataclasses import replace
 
+import grpc
 import pytest
-from warren.model.assignments import PinnedSources
-from warren.model.proxies import AppProtocol
+from warren.model.assignments import PinnedSources, SlotHolder
+from warren.model.proxies import AppProtocol, MtlsMode
 from warren.model.services import Affinity, Port
 
-from tests.contract.support import proxy_grpc
-from tests.contract.support.proxy_network import GRPC, HTTP, TCP, ServiceMesh
+from tests.contract.support import namespaces, proxy_grpc
+from tests.contract.support.proxy_clients import describe_requests
+from tests.contract.support.proxy_network import GRPC, HTTP, PORT, SOURCE, TCP, ServiceMesh
 
 
 async def test_the_application_learns_its_caller(mesh: ServiceMesh) -> None:
@@ -18,7 +21,7 @@ async def test_the_application_learns_its_caller(mesh: ServiceMesh) -> None:
     seen = (await web.request(headers={"warren-caller": "admin", "Warren_Caller": "admin"})).seen
 
     assert seen["headers"] == {"Host": "test", "Warren-Caller": "web"}
-    assert (seen["task"], seen["source"]) == (api.address, api.address)
+    assert (seen["task"], seen["source"]) == (api.address, SOURCE)
     assert "config :" not in web.log.read_text() + api.log.read_text()
     # The service calls itself, and the proxies keep their connection for the next client.
     assert (await api.request()).seen["headers"]["Warren-Caller"] == "api"
@@ -107,3 +110,65 @@ async def test_calls_succeed_while_the_proxies_disagree_on_a_protocol(mesh: Serv
         _, last = [(await web.request(method="POST", body=b"x")).seen for _ in range(2)]
 
         assert last["headers"].get("Warren-Caller") == (None if port is TCP else "web")
+
+
+@pytest.mark.parametrize("port", [TCP, HTTP, GRPC], ids=["tcp", "http", "grpc"])
+async def test_each_member_of_a_strict_stateful_service_is_called_with_mutual_tls(
+    mesh: ServiceMesh, port: Port
+) -> None:
+    holders = (SlotHolder(slot=1, task_id="t"),)
+    mesh.declare("api", port, allow_from=("web",), mtls=MtlsMode.STRICT, holders=holders)
+    members = [await mesh.start("api", None) for _ in range(2)]
+    web = await mesh.start("web")
+    for each in members:
+        await (proxy_grpc.serve(each) if port is GRPC else each.listen(PORT, describe_requests))
+    mesh.withdraw(members[1])  # A member that is not ready has a name too.
+    mesh.declare("api", starting=(members[1].endpoint,))
+    await mesh.apply()
+
+    async def reached(to: str) -> str:
+        if port is GRPC:
+            return await proxy_grpc.where(await proxy_grpc.channel(web, to))
+        return (await web.request(to)).seen["task"]
+
+    addresses = [each.address for each in members]
+    assert [await reached(each) for each in (*addresses * 2, "api")] == [
+        *addresses * 2,
+        addresses[0],
+    ]
+    (stats,) = (await web.statistics()).outbound
+    assert (stats.counts.calls, stats.mtls_endpoints, stats.plaintext_endpoints) == (5, 1, 0)
+    await members[1].stop_proxy()
+    with pytest.raises((AssertionError, ConnectionError, grpc.aio.AioRpcError)):
+        await reached(addresses[1])
+
+
+async def test_new_grpc_calls_reach_the_replacement_of_a_lost_task(mesh: ServiceMesh) -> None:
+    web, lost = await mesh.pair(GRPC, None)
+    await proxy_grpc.serve(lost)
+    stream = (await proxy_grpc.channel(web)).stream_stream("/test/Echo")()
+    await stream.write(b"x")
+    await stream.read()
+
+    namespaces.silence(lost.namespace)
+    mesh.withdraw(lost)
+    await web.apply()  # The node does not reset the connection in this test.
+    stream.cancel()
+    replacement = await mesh.start("api", None)
+    await proxy_grpc.serve(replacement)
+    await web.apply()
+
+    channel = await proxy_grpc.channel(web)
+    assert {await proxy_grpc.where(channel) for _ in range(4)} == {replacement.address}
+
+
+async def test_concurrent_grpc_calls_reuse_their_connections(mesh: ServiceMesh) -> None:
+    web, api = await mesh.pair(GRPC, None)
+    await proxy_grpc.serve(api)
+    channel = await proxy_grpc.channel(web)
+
+    for _ in range(20):
+        await asyncio.gather(*(proxy_grpc.where(channel) for _ in range(5)))
+
+    info = await web.sockets.query("show info")
+    assert int(info.partition("\nCumSslConns: ")[2].split()[0]) <= 10

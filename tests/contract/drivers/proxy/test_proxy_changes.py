@@ -139,17 +139,13 @@ async def test_an_old_process_follows_the_endpoints_of_the_new_one(mesh: Service
 async def test_turning_a_callees_proxy_on_and_off_loses_no_call(mesh: ServiceMesh) -> None:
     mesh.declare("api", HTTP, allow_from=("web",), proxied=False)
     plain, web = await mesh.start("api", proxied=False), await mesh.start("web")
-    vip = mesh.services["api"].vip
-    # The test node has no load balancer, so this task serves the virtual IP itself.
-    namespaces.run(f"ip address add {vip}/32 dev eth0", netns=plain.namespace)
-    namespaces.run(f"ip route add {vip} via {plain.address}", netns=web.namespace)
 
     async def reached() -> tuple[str, str | None]:
         await mesh.apply()
         seen = (await web.request()).seen
         return seen["task"], seen["headers"].get("Warren-Caller")
 
-    assert await reached() == (vip, None)
+    assert await reached() == (plain.address, None)
     mesh.declare("api", proxied=True)
     assert await reached() == (plain.address, None)
     async with under_load(posting(web), posting(web), web.request):
@@ -160,7 +156,7 @@ async def test_turning_a_callees_proxy_on_and_off_loses_no_call(mesh: ServiceMes
         await mesh.apply()
         assert web.workers()[-1:] == workers
         mesh.withdraw(proxied)
-        assert await reached() == (vip, None)
+        assert await reached() == (plain.address, None)
 
 
 async def test_a_new_agent_adopts_a_proxy_without_a_reload(mesh: ServiceMesh) -> None:

@@ -5,7 +5,8 @@ from warren.drivers.ports import Proxies
 from warren.model.errors import ProxyUnreachable
 from warren.testing.fake_proxies import FakeProxies
 
-from tests.contract.support.proxy_network import HTTP, ServiceMesh
+from tests.contract.support import namespaces
+from tests.contract.support.proxy_network import HTTP, SOURCE, ServiceMesh
 
 
 @pytest.fixture(params=["fake", "real"])
@@ -44,3 +45,13 @@ async def test_the_life_of_a_proxy(mesh: ServiceMesh, proxies: Proxies) -> None:
         await apply()
     with pytest.raises(ProxyUnreachable):
         await proxies.statistics(web.id)
+
+
+async def test_the_oldest_nft_loads_the_rules(mesh: ServiceMesh, oldest_nft) -> None:
+    web, api = await mesh.pair()
+
+    for task in (web, api):
+        namespaces.run("nft flush ruleset", netns=task.namespace)
+        namespaces.run(f"{oldest_nft} -f {task.directory}/rules.nft", netns=task.namespace)
+
+    assert (await web.request()).seen["source"] == SOURCE

@@ -13,7 +13,7 @@ from typing import Any
 
 import grpc
 import pytest
-from warren.model.proxies import CircuitBreaker, TrafficPolicy
+from warren.model.proxies import CircuitBreaker, ProxySettings, TrafficPolicy
 from warren.model.proxy_stats import LATENCY_BOUNDS_MS, CallCounts, OutboundStats
 from warren.model.services import Port
 
@@ -191,7 +191,7 @@ async def test_the_last_task_is_never_ejected(mesh: ServiceMesh) -> None:
     response = await services.web.request()
     assert (response.status, response.body) == (
         503,
-        b"The called service has no ready task that accepts the connection.\n",
+        b"Cannot connect to the called service: no task is ready.\n",
     )
 
 
@@ -237,12 +237,14 @@ async def test_the_concurrency_limit_covers_all_callers(mesh: ServiceMesh) -> No
     assert services.received == [2]
 
 
-async def test_a_failed_connection_is_retried_for_any_call(mesh: ServiceMesh) -> None:
+@pytest.mark.parametrize("down", ["proxy", "application"])
+async def test_a_failed_connection_is_retried_for_any_call(mesh: ServiceMesh, down: str) -> None:
     policy = TrafficPolicy(circuit_breaker=LONG_EJECTION)
     mesh.declare("api", HTTP, Port(target=8081), allow_from=("web",), traffic_policy=policy)
-    gone, _ = await asyncio.gather(mesh.start("api"), mesh.start("api"))
+    gone, _ = await asyncio.gather(mesh.start("api", None), mesh.start("api"))
     web = await mesh.start("web")
-    await gone.stop_proxy()
+    if down == "proxy":
+        await gone.stop_proxy()
 
     for port in (8080, 8081):
         statuses = [(await web.request(port=port, method="POST")).status for _ in range(20)]
@@ -251,6 +253,29 @@ async def test_a_failed_connection_is_retried_for_any_call(mesh: ServiceMesh) ->
         assert statuses == [200] * 20
         assert (stats.counts.calls, stats.counts.failures, stats.counts.retries) == (20, 0, 5)
         assert stats.ejected == (gone.address,)
+
+
+async def test_a_full_proxy_says_so_and_still_makes_its_own_calls(mesh: ServiceMesh) -> None:
+    mesh.declare("db", HTTP, allow_from=("api",))
+    await mesh.start("db")
+    web, api = await mesh.pair(TCP, proxy_clients.echo)
+    mesh.declare("api", TCP, replace(HTTP, target=8081), traffic_policy=TrafficPolicy(retries=0))
+    api.settings = ProxySettings(max_connections=16)
+    await mesh.apply()
+    for _ in range(16):
+        session = await web.connect()
+        session.writer.write(b"x")
+        assert await session.reader.read(1) == b"x"
+    assert await api.apply() == ""
+
+    rejected = await web.request(port=8081)
+
+    assert (rejected.status, b"proxy.max_connections" in rejected.body) == (503, True)
+    assert (await api.request("db")).status == 200
+    assert await api.apply() == (
+        "it has rejected connections: raise proxy.max_connections, which is 16"
+    )
+    assert (await api.statistics()).overflows == 1
 
 
 async def test_refusals_are_counted_by_the_callee(mesh: ServiceMesh) -> None:

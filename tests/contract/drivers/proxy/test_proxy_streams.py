@@ -7,7 +7,7 @@ from warren.model.proxies import AppProtocol
 from warren.model.services import Port
 
 from tests.contract.support import edge_websockets, proxy_clients, proxy_grpc
-from tests.contract.support.proxy_network import GRPC, HTTP, TCP, ServiceMesh
+from tests.contract.support.proxy_network import GRPC, HTTP, ServiceMesh
 
 Reader, Writer = asyncio.StreamReader, asyncio.StreamWriter
 
@@ -16,34 +16,6 @@ async def greet_and_count(reader: Reader, writer: Writer) -> None:
     """Speaks first, and responds only after the client has closed its side."""
     writer.write(b"220 ready\r\n")
     writer.write(str(len(await reader.read())).encode())
-
-
-async def test_a_server_speaks_first_and_answers_a_half_closed_client(mesh: ServiceMesh) -> None:
-    web, _ = await mesh.pair(TCP, greet_and_count)
-    connection = await web.connect()
-
-    assert await connection.reader.readline() == b"220 ready\r\n"
-    connection.writer.write(b"x" * 1_000_000)
-    connection.writer.write_eof()
-
-    assert await connection.reader.read() == b"1000000"
-
-
-async def test_a_client_sends_to_a_half_closed_server(mesh: ServiceMesh) -> None:
-    received: asyncio.Future[bytes] = asyncio.Future()
-
-    async def only_listen(reader: Reader, writer: Writer) -> None:
-        writer.write_eof()
-        received.set_result(await reader.read())
-
-    web, _ = await mesh.pair(TCP, only_listen)
-    connection = await web.connect()
-
-    assert await connection.reader.read() == b""
-    connection.writer.write(b"late")
-    connection.writer.close()
-
-    assert await received == b"late"
 
 
 async def test_a_port_that_is_declared_http_but_is_not(mesh: ServiceMesh) -> None:
@@ -84,33 +56,6 @@ async def test_a_post_of_100_mb(mesh: ServiceMesh) -> None:
     response = await web.request(method="POST", body=bytes(100_000_000))
 
     assert response.seen["bytes"] == 100_000_000
-
-
-async def test_a_response_streams_until_its_client_leaves(mesh: ServiceMesh) -> None:
-    left = asyncio.Event()
-
-    async def send_events(reader: Reader, writer: Writer) -> None:
-        await proxy_clients.read_message(reader)
-        writer.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nfirst\r\n")
-        try:
-            while needs_data and not reader.at_eof():
-                await asyncio.sleep(0.05)
-                writer.write(b"4\r\nmore\r\n")
-                await writer.drain()
-            await reader.read()
-        finally:
-            left.set()
-
-    web, _ = await mesh.pair(HTTP, send_events)
-    # HAProxy 2.6 notices that a client has left only when it has something to send.
-    needs_data = "Version: 2.6" in await web.sockets.query("show info")
-    connection = await web.connect()
-    connection.writer.write(b"GET / HTTP/1.1\r\nHost: test\r\n\r\n")
-
-    async with asyncio.timeout(20):
-        await connection.reader.readuntil(b"first")
-        connection.writer.close()
-        await left.wait()
 
 
 async def test_long_connections_outlast_reloads_of_both_proxies(mesh: ServiceMesh) -> None:

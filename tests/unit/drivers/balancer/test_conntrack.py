@@ -7,7 +7,7 @@ import pytest
 from warren.drivers.balancer.conntrack import (
     Flow,
     dangling_connections,
-    responsive_addresses,
+    direct_connections,
     selectors,
     stale_flows,
 )
@@ -76,25 +76,24 @@ def test_finds_connections_to_removed_tasks(flow: Flow, expected: bool) -> None:
 
 
 @pytest.mark.parametrize(
-    ("said", "expected"),
+    ("address", "expected"),
     [
-        ("431999 ESTABLISHED", {TASK}),
-        ("431997 ESTABLISHED", {TASK}),
-        ("431996 ESTABLISHED", set()),
-        ("299 ESTABLISHED", set()),  # Sent data is unacknowledged.
-        ("119 SYN_SENT", set()),
-        ("119 TIME_WAIT", set()),
+        (GONE, True),
+        (TASK, False),
+        ("10.88.1.1", False),  # The host's own address in the task network
+        ("10.86.0.2", True),  # A node that has lost its host-network task
+        ("10.86.0.3", False),
+        ("192.0.2.7", False),
     ],
 )
-def test_finds_tasks_that_respond(said: str, expected: set[str]) -> None:
-    printed = (
-        f"tcp      6 {said} src=192.0.2.9 dst={NODE} sport=40001 dport=80 "
-        f"src={TASK} dst=192.0.2.9 sport=8080 dport=40001 [ASSURED] mark=0 use=1\n"
-        f"tcp      6 100 TIME_WAIT src=192.0.2.9 dst={NODE} sport=40002 dport=80 "
-        f"src={GONE} dst=192.0.2.9 sport=8080 dport=40002 [ASSURED] mark=0 use=1\n"
-    )
+def test_finds_connections_to_the_own_address_of_a_removed_task(address, expected) -> None:
+    flows = [Flow(address, 15006, address, 15006), Flow("10.92.0.1", 80, address, 80)]
 
-    assert responsive_addresses(printed, 432_000) == expected
+    local, removed = {NODE, "10.88.1.1"}, {"10.86.0.2"}
+
+    found = direct_connections(flows, {TASK}.__contains__, local, removed, CONFIG.task_networks)
+
+    assert found == ({flows[0]} if expected else set())
 
 
 def a_proc(root: Path, **tables: str) -> Path:

@@ -77,7 +77,8 @@ def test_adoption_sets_every_slot_without_interrupting_those_in_use() -> None:
 def test_calls_are_refused_if_no_listener_port_is_left() -> None:
     layout = {"api": replace(API, local_port=0)}
 
-    assert redirects.render(layout).endswith("tcp dport 80 reject with tcp reset\n")
+    rules = redirects.render(DESIRED, layout, finds_sockets=False)
+    assert ("tcp dport 80 reject with tcp reset\n" in rules, "socket" in rules) == (True, False)
     assert "out.api" not in config.render(DESIRED, layout).text
     assert servers.commands({}, layout) == []
 

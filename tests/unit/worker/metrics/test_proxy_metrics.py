@@ -50,7 +50,7 @@ def test_each_task_name_has_one_series_for_each_called_port() -> None:
         f'warren_proxy_request_duration_seconds_bucket{{callee="api",le="0.002",{labels}}} 7.0',
         f'warren_proxy_request_duration_seconds_sum{{callee="api",{labels}}} 1.5',
     } <= set(lines)
-    assert len({line.rpartition(" ")[0] for line in lines if line[0] != "#"}) == 3 + 2 * 7 + 15
+    assert len({line.rpartition(" ")[0] for line in lines if line[0] != "#"}) == 4 + 2 * 7 + 15
     assert not [line for line in lines if line.endswith(" 99.0")]
 
 

@@ -66,9 +66,9 @@ class SlowProxies(FakeProxies):
 
     async def apply(
         self, task_id: str, desired: DesiredProxy, load_rules: Callable[[], Awaitable[None]]
-    ) -> None:
+    ) -> str:
         await asyncio.sleep(self.seconds)
-        await super().apply(task_id, desired, load_rules)
+        return await super().apply(task_id, desired, load_rules)
 
 
 class Runtime(RecordingRuntime):
@@ -376,6 +376,18 @@ async def test_a_rejected_change_shows_in_the_task_and_is_retried(tmp_path: Path
         message = "web.1/proxy: cannot load the redirect rules: No"
         assert (early, late_index) == (((Health.NONE, message), node.index - 1), node.index)
         assert (node.status(FIRST), node.runtime.stops) == (READY, [])
+
+
+@in_virtual_time
+async def test_a_full_proxy_shows_in_its_task_which_stays_ready(tmp_path: Path) -> None:
+    async with Node(tmp_path, FIRST).agent() as node:
+        node.driver.warnings[FIRST.id] = "it is full"
+        await asyncio.sleep(5)
+        full = node.status(FIRST)
+        node.driver.warnings.clear()
+        await asyncio.sleep(5)
+
+        assert (full, node.status(FIRST)) == ((*READY[:2], "web.1/proxy: it is full"), READY)
 
 
 @in_virtual_time

@@ -1,0 +1,1 @@
+"""Contains what the ingress and the proxies of tasks share, because both run HAProxy."""
