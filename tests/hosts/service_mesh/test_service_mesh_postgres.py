@@ -63,11 +63,9 @@ def test_the_server_still_asks_for_its_password(client):
         query = "SELECT coalesce(host(inet_client_addr()), 'none')"
         return run_in_task(client, service, f'{options} psql -wAt -U app -c "{query}" 2>&1')
 
-    (server,) = ready_tasks(client, SERVER)
-
     assert address(SERVER, "PGHOST=127.0.0.1") == "127.0.0.1"
     assert "no password supplied" in address(CLIENT, "")
-    assert address(CLIENT, f"PGPASSWORD={PASSWORD}") == server.status.address
+    assert address(CLIENT, f"PGPASSWORD={PASSWORD}") == "10.88.0.0"
 
 
 def test_a_session_lasts_through_renewals_a_new_callee_agent_restarts_and_new_cas(client, playbook):

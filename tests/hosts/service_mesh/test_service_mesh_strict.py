@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from itertools import product
 
 import pytest
 from warren.client.client import connect
@@ -171,6 +172,19 @@ def test_a_removed_caller_gets_403_on_a_connection_that_it_kept(client):
     assert done.stdout.decode().strip() == "200 403", done.stderr
 
 
+def test_each_slot_of_a_stateful_service_is_called_with_mutual_tls(client):
+    members = a_callee("strict-members", WEB, PEER, mtls="strict", stateful=True, replicas=2)
+
+    with service_mesh.deployed(client, members):
+        for caller, slot in product((WEB, PEER), (1, 2)):
+            report = call(
+                client, f"{caller}.1", f"http://{slot}.tasks.strict-members:8080/", count=4
+            )
+
+            assert (report["failed"], report["callers"]) == (0, {caller: 4})
+            assert len(report["tasks"]) == 1
+
+
 def test_the_audit_finds_no_way_around_the_proxy(playbook, tmp_path):
     path = tmp_path / "report.json"
 
@@ -182,7 +196,7 @@ def test_the_audit_finds_no_way_around_the_proxy(playbook, tmp_path):
     assert [each for each in report["not_run"] if each["object"] == f"service {API}"] == []
 
 
-def test_a_caller_is_served_while_it_gets_its_proxy_and_is_told_after_a_rollback(client):
+def test_a_caller_is_served_while_it_gets_its_proxy_and_after_a_rollback(client):
     name = "strict-late"
     allowed = api(allow_from=[*ALLOWED, name])
     # No node satisfies the constraint, so the rollout stays in progress.
@@ -198,5 +212,6 @@ def test_a_caller_is_served_while_it_gets_its_proxy_and_is_told_after_a_rollback
 
             warnings = client.roll_back_service(name).warnings
 
-            assert warnings == (f"is locked out of {API} (mtls: strict): set proxy: true",)
-            wait_until(lambda: not connects(client, name, API), seconds=30)
+            assert "(mtls: strict) in plaintext since a rollback" in warnings[0]
+            wait_until(lambda: client.get_service(name).status.converged, seconds=60)
+            assert call(client, old.id, URL, "--new", count=50)["failed"] == 0

@@ -1,0 +1,1 @@
+"""Compares the paths on which a call can reach a task."""
