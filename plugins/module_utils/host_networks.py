@@ -57,7 +57,7 @@ def port_problems(
     for port in sorted(taken):
         owner = known[port] if port in known else owner_of(taken[port])
         # The socket of a process that has exited or restarted meanwhile appears to have no owner.
-        if (now := listeners(protocol, {port}).get(port)) != taken[port]:
+        if (now := listeners(protocol, {port}).get(port, "")) != taken[port]:
             owner = now and (known[port] if port in known else owner_of(now))
         if owner:
             found.append(f"port {port}/{protocol} is in use by {owner}, but {need}")

@@ -11,7 +11,8 @@ from warren.state.cluster import ClusterState
 
 def warnings(state: ClusterState, spec: ServiceSpec) -> Iterator[str]:
     """Yields the warnings for a service that `state` contains. Each starts with its name."""
-    pin, scaling, effects = spec.update and spec.update.pin, spec.autoscale, []
+    pin = spec.update.pin if spec.update is not None else None
+    scaling, effects = spec.autoscale, []
     if scaling is not None and scaling.requests_per_second and not scaling.cpu_percent:
         effects.append("autoscale.requests_per_second ignores the requests of {}: set cpu_percent")
     if pin is not None and (pin.headers or pin.cookies):
