@@ -167,7 +167,10 @@ def probing(site, vips, timeout=0.9):
 
 def denied_packets(site, host):
     listed = site.ssh(host, "nft list counter ip warren_border denied")
-    return int(re.search(r"packets (\d+)", listed)[1])
+    filtered = site.ssh(host, "tc -s qdisc show dev warren1 ingress")
+    return int(re.search(r"packets (\d+)", listed)[1]) + int(
+        re.search(r"dropped (\d+)", filtered)[1]
+    )
 
 
 def test_tasks_and_hosts_call_the_other_cluster_by_name(peered):
