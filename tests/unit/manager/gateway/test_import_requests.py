@@ -15,6 +15,7 @@ async def test_an_import_is_created_changed_replaced_and_removed() -> None:
         removed = await site.ask("DELETE", "/imports/billing")
 
     spec = {"name": "billing", "from": ["west"], "service": "pay", "allow_from": [], "share": 0}
+    spec |= {"stack": "", "aliases": []}
     assert created.body["after"] == spec
     assert patched.body["after"] == {**spec, "allow_from": ["shop"]}
     assert replaced.body["after"]["from"] == ["south"]
