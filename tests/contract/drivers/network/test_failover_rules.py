@@ -18,7 +18,7 @@ from warren.model.services import Port, Protocol
 from warren.testing.fake_balancer import FakeBalancer
 
 from tests.contract.drivers.network.test_balancer import Balanced
-from tests.contract.drivers.network.test_connections import ENDING, age_connections
+from tests.contract.drivers.network.test_connections import ENDING
 from tests.contract.support.balancer_network import (
     CONFIG,
     FIRST,
@@ -35,7 +35,7 @@ from tests.contract.support.balancer_network import (
     end,
     line,
 )
-from tests.contract.support.namespaces import run
+from tests.contract.support.namespaces import run, silence
 
 BLOCK, LINK = "10.94.0.0/24", "10.94.0.2"
 INSIDE = GuardConfig(
@@ -158,8 +158,9 @@ async def test_a_connection_to_the_peer_lasts_as_long_as_its_link(
     client = network.start("-c", _CLIENT, netns=network.client)
     assert line(client) == LINK
 
-    age_connections()
+    silence(network.remote)
     await nftables.apply(ENDING, {"web": importing(a_service(FIRST), **change)})
+    run("nft delete table ip off", netns=network.remote)
 
     assert client.communicate("go\n", timeout=10)[0] == f"{outcome}\n"
 
