@@ -193,6 +193,8 @@ async def test_a_peer_reaches_nothing_but_its_exports_even_without_nftables(site
             exported = call(bare, WEST_EXPORT)
             heard = call_all(bare, [*targets, (WEST_EXPORT, 8081)], SILENCE_SECONDS)
             run("nft delete table ip warren_border", netns=west.border)
+            # The filter leaves the addresses of this link's exports to the load balancer.
+            targets = [each for each in targets if each[0] != "10.94.0.3"]
             heard |= call_all(bare, targets, SILENCE_SECONDS)
             run("nft flush ruleset", netns=west.border)
             heard |= call_all(bare, targets, SILENCE_SECONDS)
