@@ -21,7 +21,9 @@ ADMIN, MASTER = "admin.sock", "master.sock"
 POLL_INTERVAL = 0.02
 _RESPONSE_BYTES_MAX = 32 * 2**20
 _BATCH_SIZE = 50
-_SUCCESS = re.compile(r"|(IP changed from|no need to change|nothing changed).*|Key not found\.")
+_SUCCESS = re.compile(
+    r"|((IP|port) changed from|no need to change|nothing changed).*|Key not found\."
+)
 """The lines that are not errors. A change that is repeated can delete an entry twice."""
 _MASTER = re.compile(r"^\d+\s+master\s+(\d+)(?:\s+\[failed: (\d+)\])?", re.MULTILINE)
 _WORKER = re.compile(r"^(\d+)\s+worker\s+(\d+)", re.MULTILINE)
@@ -41,7 +43,7 @@ class Processes:
     workers: tuple[int, ...]
     """The process IDs of all workers."""
     old_workers: tuple[int, ...]
-    """Those that reloads have replaced, oldest first. They still serve their open connections."""
+    """The IDs of the workers that reloads have replaced, oldest first."""
 
 
 class Sockets:

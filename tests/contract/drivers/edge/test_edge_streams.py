@@ -138,6 +138,19 @@ async def test_a_delay_is_reported_while_old_processes_use_much_memory(
             assert await is_open()
 
 
+async def test_a_slot_can_change_only_its_port(edge: Edge, process: Process) -> None:
+    async def close(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.close()  # The first port only passes HAProxy's check.
+
+    async with edge_network.listening(FIRST, PORT, close), edge_network.tasks(FIRST, port=8081):
+        await edge.serve(a_route(), a_service(FIRST))
+
+        command = f"set server web.routes.0/t1 addr {FIRST} port 8081"
+        await HAProxyProcesses(process.run_dir).execute((command,))
+
+        assert (await ask()).task == FIRST
+
+
 async def test_requests_wait_for_the_first_task(edge: Edge) -> None:
     async with edge_network.tasks(FIRST):
         await edge.serve(a_route(), a_service(vip=""))
