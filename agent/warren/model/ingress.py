@@ -100,7 +100,8 @@ class Site:
     def has_rules(self) -> bool:
         """True if a request that bypassed the ingress could reach more than the route admits."""
         route = self.route.route
-        return self.is_strict or route.is_restricted or route.path != "/"
+        has_limits = route.rate_limit is not None or bool(route.max_body_size)
+        return self.is_strict or route.is_restricted or has_limits or route.path != "/"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

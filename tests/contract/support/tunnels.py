@@ -31,6 +31,7 @@ async def attempt_all(connect: Callable[[], Awaitable[Connection]], host: str = 
         "CONNECT": await status("CONNECT", f"{host}:80", Host=f"{host}:80"),
         **{each: await upgrade(each, each.split(" ")[-1]) for each in _OFFERS},
         "h2c as the answer to websocket": await upgrade("websocket", "h2c"),
+        "tcp as the answer to websocket": await upgrade("websocket", "tcp"),
         "no offer": await status("GET", "/websocket"),
     }
 
@@ -39,4 +40,5 @@ def expected(*, only_websocket: bool):
     """Returns the result of `attempt_all` if only the harmless upgrades succeed."""
     denied = (*_OFFERS, "h2c as the answer to websocket", "no offer")
     allowed = {"websocket": 101, "WebSocket": 101, "tcp": 403 if only_websocket else 101}
+    allowed["tcp as the answer to websocket"] = 502 if only_websocket else 101
     return {"CONNECT": 405, **dict.fromkeys(denied, 502), **allowed}

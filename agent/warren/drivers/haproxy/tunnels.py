@@ -13,6 +13,7 @@ Refusal = Callable[[int, str], str]
 
 _CARRIES_HTTP = "hdr(Upgrade) -m beg -i h2 http/ tls/"
 """The protocols that carry requests. A client offers them, and continues if they are ignored."""
+_NOT_WEBSOCKET = "hdr(Upgrade) -m reg -i ^(?!websocket$)"
 
 
 def rules(refuse: Refusal, *, only_websocket: str = "") -> Iterator[str]:
@@ -21,13 +22,13 @@ def rules(refuse: Refusal, *, only_websocket: str = "") -> Iterator[str]:
     yield f"http-request del-header Upgrade if {{ req.{_CARRIES_HTTP} }}"
     if only_websocket:
         refusal = refuse(403, f"Only an upgrade to WebSocket is allowed, because {only_websocket}.")
-        yield f"{refusal} if {{ req.hdr(Upgrade) -m reg -i ^(?!websocket$) }}"
+        yield f"{refusal} if {{ req.{_NOT_WEBSOCKET} }}"
     yield "http-request set-var(txn.may_upgrade) bool(1) if { req.hdr(Upgrade) -m found }"
     # HAProxy accepts a 101 if the request had the header when it arrived. Version 3.0 removes h2c
     # from that of the response.
     for is_invalid in (
         "!{ var(txn.may_upgrade) -m found }",
         "!{ res.hdr(Upgrade) -m found }",
-        f"{{ res.{_CARRIES_HTTP} }}",
+        f"{{ res.{_NOT_WEBSOCKET if only_websocket else _CARRIES_HTTP} }}",
     ):
         yield f"http-response deny if {{ status 101 }} {is_invalid}"

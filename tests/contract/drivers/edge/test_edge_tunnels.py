@@ -26,9 +26,10 @@ from tests.contract.support.proxy_clients import Connection
         ((), MtlsMode.PERMISSIVE, False),
         ((a_route("admin.example", allow=("192.0.2.0/24",)),), MtlsMode.PERMISSIVE, True),
         ((a_route("other.example", path="/public"),), MtlsMode.PERMISSIVE, True),
+        ((a_route("other.example", max_body_size=1000),), MtlsMode.PERMISSIVE, True),
         ((), MtlsMode.STRICT, True),
     ],
-    ids=["no rules", "a restricted route", "a route for one path", "strict"],
+    ids=["no rules", "a restricted route", "a route for one path", "a limit", "strict"],
 )
 async def test_no_tunnel_passes_the_rules_of_any_route(edge, others, mtls, only_websocket):
     async def connect():
