@@ -15,6 +15,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from warren.bootstrap import host_routes
 
+from tests.harness.hangs import pytest_configure  # noqa: F401
 from tests.harness.variants import pytest_addoption, pytest_collection_modifyitems  # noqa: F401
 
 settings.register_profile(

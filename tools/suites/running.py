@@ -20,12 +20,14 @@ CAPACITY = (os.cpu_count() or 1) + 1
 """This is more than the number of cores, because many tests wait for a service or a playbook."""
 UNKNOWN_SECONDS = {"static": 60, "gate": 300, "full": 1200}
 """The assumed duration of a suite that has not passed yet."""
-TIMEOUT_SECONDS = 2 * 3600
+TIMEOUT_SECONDS = {"static": 1800, "gate": 1800, "full": 7200}
+"""A suite of the gate that hangs must fail before CI stops the whole run."""
+REPORT_SECONDS = 2
 CLEANUP_SECONDS = 120
 SHOWN_LINES = 150
 SHOWN_ERRORS = 12
 _COLOR = re.compile(r"\x1b\[[0-9;]*m")
-_ERROR = re.compile(r"^[ │]*((?:FAILED|ERROR|E  |fatal:) .{,300})", re.MULTILINE)
+_ERROR = re.compile(r"^[ │]*((?:FAILED|ERROR|E  |fatal:|Still running:) .{,300})", re.MULTILINE)
 """Matches the errors of pytest and Ansible, also inside Molecule's frame."""
 INTERRUPTS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 OVERRIDES = (
@@ -97,8 +99,9 @@ class Run:
             if self._interrupted:
                 raise KeyboardInterrupt
             for job in list(self._jobs):
-                if time.monotonic() - job.started > TIMEOUT_SECONDS:
-                    print(f"{job.suite.name}: stopping it after {TIMEOUT_SECONDS} s")
+                if time.monotonic() - job.started > (limit := TIMEOUT_SECONDS[job.suite.tier]):
+                    print(f"{job.suite.name}: stopping it after {limit} s")
+                    _request_stacks(job)
                     _stop([job])
                     self._finish(job, passed=False)
                 elif (code := job.process.poll()) is not None:
@@ -161,6 +164,13 @@ class Run:
         )
         record.add(self._root, job.suite.name, result)
         return "; it has both passed and failed with these inputs" if flaky else ""
+
+
+def _request_stacks(job: Job) -> None:
+    """Makes each pytest process log its test and its stacks. See `tests/harness/hangs.py`."""
+    with contextlib.suppress(ProcessLookupError, subprocess.TimeoutExpired):
+        os.killpg(job.process.pid, signal.SIGURG)
+        job.process.wait(REPORT_SECONDS)
 
 
 def _stop(jobs: Sequence[Job]) -> None:

@@ -50,7 +50,7 @@ async def tasks(_query: Query) -> str:
     """Lists each asyncio task with its stack, innermost frame last."""
     current = asyncio.current_task()
     found = (task for task in asyncio.all_tasks() if task is not current)
-    return "".join(sorted(map(_describe_task, found)))
+    return "".join(sorted(map(describe_task, found)))
 
 
 async def profile(query: Query) -> str:
@@ -80,7 +80,8 @@ async def memory(query: Query) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _describe_task(task: "asyncio.Task[object]") -> str:
+def describe_task(task: "asyncio.Task[object]") -> str:
+    """Returns the name of a task's coroutine, followed by its stack."""
     text = io.StringIO()
     for frame in task.get_stack(limit=_FRAMES_SHOWN):
         place = traceback.extract_stack(frame, limit=1)[0]

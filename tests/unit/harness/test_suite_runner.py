@@ -3,6 +3,10 @@
 import json
 import signal
 import subprocess
+import sys
+import time
+from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -136,10 +140,38 @@ def test_an_interrupt_during_the_start_of_a_suite_stops_that_suite(repository, m
 
 
 def test_a_suite_that_hangs_fails_even_if_it_exits_cleanly(repository, monkeypatch):
-    monkeypatch.setattr(running, "TIMEOUT_SECONDS", 0.3)
+    monkeypatch.setitem(running.TIMEOUT_SECONDS, "gate", 0.3)
+    monkeypatch.setattr(running, "REPORT_SECONDS", 0)
     repository.write("dist/core.sh", "trap 'exit 0' INT; tail -f /dev/null")
 
     assert repository.run("gate", "core")[0] == 1
+
+
+HANGING_TEST = """
+import asyncio, pathlib
+
+async def wait_forever():
+    pathlib.Path("dist/hangs").touch()
+    await asyncio.Event().wait()
+
+def test_stuck():
+    asyncio.run(wait_forever())
+"""
+
+
+def test_a_suite_that_hangs_names_its_test_and_its_tasks(repository, monkeypatch, capsys):
+    repository.write("dist/test_it.py", HANGING_TEST)
+    pytest_command = f"{sys.executable} -m pytest -q -p tests.harness.hangs dist/test_it.py"
+    repository.write("dist/core.sh", f"PYTHONPATH={Path(__file__).parents[3]} {pytest_command}")
+    hangs = repository.root / "dist/hangs"
+    clock = SimpleNamespace(monotonic=lambda: 1e6 * hangs.exists(), sleep=time.sleep)
+    monkeypatch.setattr(running, "time", clock)
+
+    assert repository.run("gate", "core")[0] == 1
+
+    log, _, summary = capsys.readouterr().out.partition("Failed: core")
+    assert "wait_forever (Task-1)" in log
+    assert "Still running: dist/test_it.py::test_stuck (call)" in summary
 
 
 def test_a_known_failure_runs_last_and_is_marked_if_it_then_passes(repository):
