@@ -29,6 +29,7 @@ bugfixes:
   - Rolling back a caller's proxy no longer locks it out of services with ``mtls=strict``.
   - A peer can no longer block another peering by claiming the key of its border node.
   - A node with extra task networks and no services no longer reloads its load balancer rules at each check.
+  - With Python before 3.11.9, as on Debian 12, ``warren debug profile`` could freeze the daemon that it profiled.
 security_fixes:
   - A client could use ``CONNECT`` to pass the access rules of a route, or to forge ``Warren-Caller``.
   - A peer could reach a border node and its networks if the node's nftables rules were flushed while its worker was

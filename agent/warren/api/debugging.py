@@ -5,6 +5,7 @@ runs only during a request.
 """
 
 import asyncio
+import gc
 import io
 import logging
 import sys
@@ -96,12 +97,27 @@ def _sample_stacks(seconds: float) -> Counter[str]:
     pause, end = threading.Event(), time.monotonic() + seconds
     while time.monotonic() < end:
         names = {thread.ident: thread.name for thread in threading.enumerate()}
-        for identity, frame in sys._current_frames().items():
+        for identity, frame in _current_frames().items():
             if identity != me:
                 name = names.get(identity, "thread")
                 counts[";".join((name, *_folded(frame)))] += 1
         pause.wait(1 / HERTZ)
     return counts
+
+
+def _current_frames() -> Mapping[int, FrameType]:
+    """Returns each thread's frame.
+
+    Before Python 3.11.9, a garbage collection during this call can deadlock the whole process
+    (python/cpython#106883).
+    """
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        return sys._current_frames()
+    finally:
+        if was_enabled:
+            gc.enable()
 
 
 def _folded(frame: FrameType | None) -> list[str]:

@@ -2,6 +2,8 @@
 
 import asyncio
 import queue
+import subprocess
+import sys
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -61,6 +63,28 @@ async def test_a_profile_has_a_line_for_each_stack(tmp_path: Path) -> None:
     )
     assert any(stack.startswith("spinner;threading.Thread._bootstrap;") for stack in stacks)
     assert count > 0
+
+
+COLLECTING_WHILE_PROFILING = """
+import asyncio, gc, threading
+from warren.api import debugging
+
+async def main():
+    for _ in range(20):
+        threading.Thread(target=threading.Event().wait, daemon=True).start()
+    gc.callbacks.append(lambda *_: threading.local())  # Freeing it locks the list of threads.
+    gc.set_threshold(1)
+    assert await debugging.profile({"seconds": ["0.1"]})
+    assert gc.isenabled()
+
+asyncio.run(main())
+"""
+
+
+def test_a_garbage_collection_during_a_profile_does_not_freeze_the_daemon() -> None:
+    done = subprocess.run([sys.executable, "-c", COLLECTING_WHILE_PROFILING], timeout=60)
+
+    assert done.returncode == 0
 
 
 async def test_memory_is_reported_by_line(tmp_path: Path) -> None:
