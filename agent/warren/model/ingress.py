@@ -85,8 +85,8 @@ class Site:
     """The hashed passwords of `users_secret`."""
     is_http2_port: bool = False
     """True if the service declares the port as `http2` or `grpc`."""
-    is_strict: bool = False
-    """True if the service has `mtls: strict`, so that it may trust `Warren-Caller`."""
+    is_guarded: bool = False
+    """True if a tunnel to the service could reach more than its routes admit."""
 
     @property
     def may_use_http2(self) -> bool:
@@ -95,13 +95,6 @@ class Site:
         if self.route.redirect or route.tls is RouteTls.PASSTHROUGH:
             return False
         return self.is_http2_port or route.protocol is not RouteProtocol.HTTP
-
-    @property
-    def has_rules(self) -> bool:
-        """True if a request that bypassed the ingress could reach more than the route admits."""
-        route = self.route.route
-        has_limits = route.rate_limit is not None or bool(route.max_body_size)
-        return self.is_strict or route.is_restricted or has_limits or route.path != "/"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -30,7 +30,7 @@ from warren.model.ingress import (
 from warren.model.ingress_settings import IngressSettings
 from warren.model.links import BORDER_NODES_MAX
 from warren.model.proxies import HTTP2, MtlsMode
-from warren.model.routes import ForwardAuth
+from warren.model.routes import ForwardAuth, Route
 from warren.model.services import Affinity
 from warren.model.web_addresses import ANY_HOST
 
@@ -118,15 +118,22 @@ def plan(
     """
     known = last.parts if last is not None and last.served is before else {}
     parts: dict[str, RoutePlan] = {}
+    # The rules of a route count even while it cannot be served.
+    with_rules = {each.service for each in table.routes.values() if _has_rules(each.declared)}
     for route_id, edge_route in sorted(table.routes.items()):
         traffic = services.get(edge_route.service)
         auth = edge_route.declared.forward_auth
         auth_traffic = services.get(auth.service) if auth is not None else None
-        inputs = (edge_route, traffic, auth_traffic, *_secrets_of(edge_route, secrets))
+        # A strict service may trust `Warren-Caller`, which a client could forge in a tunnel.
+        is_strict = traffic is not None and traffic.mtls is MtlsMode.STRICT
+        is_guarded = is_strict or edge_route.service in with_rules
+        inputs = (edge_route, traffic, auth_traffic, is_guarded, *_secrets_of(edge_route, secrets))
         part = known.get(route_id)
         if part is None or part.inputs != inputs:
             declared = replace(edge_route, route=edge_route.declared, extended=None)
             part = _plan_route(declared, services, secrets, before, inputs)
+            if is_guarded and part.site is not None:
+                part = replace(part, site=replace(part.site, is_guarded=True))
         parts[route_id] = part
     return EdgePlan(
         served=_build_config(table, secrets, parts.values()),
@@ -143,6 +150,12 @@ def with_trusted_proxies(planned: EdgePlan, proxies: tuple[str, ...]) -> EdgePla
 def with_settings(planned: EdgePlan, settings: IngressSettings) -> EdgePlan:
     """Adds the cluster's ingress settings to a plan."""
     return replace(planned, served=replace(planned.served, settings=settings))
+
+
+def _has_rules(route: Route) -> bool:
+    """Returns whether a request that bypassed the ingress could do more than the route admits."""
+    has_limits = route.rate_limit is not None or bool(route.max_body_size)
+    return route.is_restricted or has_limits or route.path != "/"
 
 
 def _secrets_of(edge_route: EdgeRoute, secrets: EdgeSecretValues) -> tuple[object, ...]:
@@ -297,7 +310,6 @@ def _site(edge_route: EdgeRoute, traffic: ServiceTraffic | None) -> Site:
             and port.target <= edge_route.target < port.target + port.count
             for port in (*traffic.ports, *traffic.scoped_ports)
         ),
-        is_strict=traffic.mtls is MtlsMode.STRICT,
     )
 
 

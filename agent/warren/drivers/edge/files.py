@@ -46,9 +46,8 @@ def render(config: ProxyConfig, host_settings: HostSettings) -> RenderedConfig:
     head = settings.head(host_settings, config) + access.user_lists(config)
     head += frontend.sections(host_settings, config, routing)
     parts, owners, line = [head], [], head.count("\n") + 1
-    guarded = {site.route.service for site in config.sites.values() if site.has_rules}
     for site in config.sites.values():
-        part = sites.section(config, site, is_guarded=site.route.service in guarded)
+        part = sites.section(config, site)
         owners.append((line, site.name))
         parts.append(part)
         line += part.count("\n")

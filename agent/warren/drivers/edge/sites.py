@@ -13,8 +13,8 @@ _TUNNEL_MS = 3_600_000
 _PROXY_HEADERS = {ProxyProtocol.V1: "send-proxy", ProxyProtocol.V2: "send-proxy-v2"}
 
 
-def section(config: ProxyConfig, site: Site, *, is_guarded: bool) -> str:
-    """Returns all backends of a site. `is_guarded` is true if a route of its service has rules."""
+def section(config: ProxyConfig, site: Site) -> str:
+    """Returns all backends of a site."""
     text = access.tables(site)
     if site.route.redirect:
         rules = (*access.rules(config, site), *rewrites.for_redirect(site))
@@ -22,8 +22,7 @@ def section(config: ProxyConfig, site: Site, *, is_guarded: bool) -> str:
     defaults = " from tcp" if site.route.route.tls is RouteTls.PASSTHROUGH else ""
     for pool in (site.name, site.name + NEW, site.name + WAITING):
         if pool in config.pools:
-            lines = _pool(config, site, pool, is_guarded=is_guarded)
-            text += syntax.section(f"backend {pool}{defaults}", lines)
+            text += syntax.section(f"backend {pool}{defaults}", _pool(config, site, pool))
     return text
 
 
@@ -32,7 +31,7 @@ def server_name(slot: int) -> str:
     return f"t{slot + 1}"
 
 
-def _pool(config: ProxyConfig, site: Site, pool: str, *, is_guarded: bool) -> Iterator[str]:
+def _pool(config: ProxyConfig, site: Site, pool: str) -> Iterator[str]:
     route, is_waiting = site.route.route, pool.endswith(WAITING)
     timeout_ms = round(route.timeout.total_seconds() * 1000)
     if is_waiting:
@@ -44,7 +43,7 @@ def _pool(config: ProxyConfig, site: Site, pool: str, *, is_guarded: bool) -> It
     if route.tls is RouteTls.PASSTHROUGH:
         yield from access.connection_rules(site)
     else:
-        yield from _request_rules(config, site, is_guarded=is_guarded)
+        yield from _request_rules(config, site)
     if site.may_use_http2:
         yield from workarounds.http2_backend(_tls_server_name(route))
     if options := " ".join(_server_options(site)):
@@ -54,7 +53,7 @@ def _pool(config: ProxyConfig, site: Site, pool: str, *, is_guarded: bool) -> It
         yield f"server virtual {site.virtual or '127.0.0.1:1'} no-check backup"
 
 
-def _request_rules(config: ProxyConfig, site: Site, *, is_guarded: bool) -> Iterator[str]:
+def _request_rules(config: ProxyConfig, site: Site) -> Iterator[str]:
     route = site.route.route
     if route.error_pages:
         yield from settings.upstream_errors(replies.pages_of(config, site))
@@ -62,7 +61,7 @@ def _request_rules(config: ProxyConfig, site: Site, *, is_guarded: bool) -> Iter
     yield from rewrites.for_tasks(site)
     yield from tunnels.rules(
         lambda status, text: replies.respond(status, text, {}),
-        only_websocket="the service has access rules" if is_guarded else "",
+        only_websocket="the service has access rules" if site.is_guarded else "",
     )
     if route.affinity is RouteAffinity.COOKIE:
         # Clients send the cookie to all routes of a host, and its value is valid for only one.

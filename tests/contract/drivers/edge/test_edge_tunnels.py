@@ -27,9 +27,10 @@ from tests.contract.support.proxy_clients import Connection
         ((a_route("admin.example", allow=("192.0.2.0/24",)),), MtlsMode.PERMISSIVE, True),
         ((a_route("other.example", path="/public"),), MtlsMode.PERMISSIVE, True),
         ((a_route("other.example", max_body_size=1000),), MtlsMode.PERMISSIVE, True),
+        ((a_route("admin.example", client_ca_secret="missing"),), MtlsMode.PERMISSIVE, True),
         ((), MtlsMode.STRICT, True),
     ],
-    ids=["no rules", "a restricted route", "a route for one path", "a limit", "strict"],
+    ids=["no rules", "restricted", "one path", "a limit", "restricted and unserved", "strict"],
 )
 async def test_no_tunnel_passes_the_rules_of_any_route(edge, others, mtls, only_websocket):
     async def connect():
