@@ -25,6 +25,8 @@ bugfixes:
     half-closed before it has any data.
   - A connection to a task whose application does not listen is retried on another task, and is counted.
   - A request no longer fails because a proxy sent it on an idle connection that the application was closing.
+  - With HAProxy 2.6, the ingress no longer keeps sending requests to a removed task on a connection that was busy when
+    the task was removed.
   - The HAProxy workers of a task's proxy no longer crash when they exit after a reload.
   - Rolling back a caller's proxy no longer locks it out of services with ``mtls=strict``.
   - A peer can no longer block another peering by claiming the key of its border node.

@@ -11,6 +11,7 @@ from warren.drivers.edge.changes import (
     SetUsers,
 )
 from warren.drivers.edge.sites import server_name
+from warren.drivers.haproxy import workarounds
 
 
 def commands(changes: Iterable[Change], states: dict[str, str]) -> tuple[str, ...]:
@@ -19,24 +20,26 @@ def commands(changes: Iterable[Change], states: dict[str, str]) -> tuple[str, ..
     `states` holds each site's desired value in `states.map`, so several state changes to one site
     become one command.
     """
-    found: dict[str, None] = {}
+    found: list[str] = []
+    updated_sites: set[str] = set()
     for change in changes:
         match change:
             case SetServer():
-                found.update(dict.fromkeys(_server(change)))
+                found += _server(change)
             case SetUsers():
                 before = change.before.sums if change.before is not None else frozenset()
                 for added in sorted(change.users.sums - before):
-                    found[f"add map users.map {change.secret}:{added} 1"] = None
+                    found.append(f"add map users.map {change.secret}:{added} 1")
                 for removed in sorted(before - change.users.sums):
-                    found[f"del map users.map {change.secret}:{removed}"] = None
+                    found.append(f"del map users.map {change.secret}:{removed}")
             case SetHostState():
                 value = well_known.value(change.state)
-                found[f"set map {well_known.HOSTS} {change.host} {value}"] = None
+                found.append(f"set map {well_known.HOSTS} {change.host} {value}")
             case SetCertificate():
                 continue
-            case _:
-                found[f"set map states.map {change.site} {states[change.site]}"] = None
+            case _ if change.site not in updated_sites:
+                updated_sites.add(change.site)
+                found.append(f"set map states.map {change.site} {states[change.site]}")
     return tuple(found)
 
 
@@ -50,6 +53,7 @@ def _server(change: SetServer) -> Iterable[str]:
         if before is not None:
             yield f"set server {name} state maint"
         yield f"set server {name} addr {server.address} port {server.port}"
+        yield workarounds.retire_connections(change.pool)
     yield f"set server {name} weight {server.weight}"
     if moves:
         yield f"set server {name} state ready"

@@ -46,6 +46,8 @@ def _pool(config: ProxyConfig, site: Site, pool: str) -> Iterator[str]:
         yield from _request_rules(config, site)
     if site.may_use_http2:
         yield from workarounds.http2_backend(_tls_server_name(route))
+    elif route.tls is not RouteTls.PASSTHROUGH:
+        yield from workarounds.http1_backend(pool)
     if options := " ".join(_server_options(site)):
         yield f"default-server {options}"
     yield from (_server(number, server) for number, server in enumerate(config.pools[pool]))

@@ -1,14 +1,18 @@
-"""Renders the settings that avoid two defects of HAProxy.
+"""Renders the settings that avoid three defects of HAProxy.
 
 Before version 3.1, HAProxy stops reading a whole HTTP/2 connection while one stream's buffer is
 full. Each stream therefore gets a connection of its own to the server, which is reused once it is
 idle. See decision 94.
+
+Version 2.6 reuses a connection after its server slot has got another address, so requests would
+keep reaching a removed task. It does compare server names, even without TLS.
 
 A worker that a reload has replaced can crash while it frees its memory at exit. Version 3.0 frees
 the servers that Lua refers to after their certificates, so it skips that step. Version 2.6 cannot
 skip it. Its first thread reads its freed list of poller updates, unless that list was empty.
 """
 
+import zlib
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from importlib import resources
@@ -65,6 +69,21 @@ def http2_backend(server_name: str = "") -> Iterator[str]:
     return _by_version(
         [f"default-server sni {quote(server_name)}"] if server_name else (), old=lanes
     )
+
+
+def http1_backend(name: str) -> Iterator[str]:
+    """Returns the lines that precede the servers of a backend that uses plaintext HTTP/1."""
+    return _by_version((), old=(f"default-server sni var({_generation(name)})",))
+
+
+def retire_connections(backend: str) -> str:
+    """Returns the command after which no open connection of an `http1_backend` is reused."""
+    variable = _generation(backend)
+    return f"experimental-mode on; set var {variable} var({variable},0),add(1)"
+
+
+def _generation(backend: str) -> str:
+    return f"proc.generation_{zlib.crc32(backend.encode()):08x}"
 
 
 def _by_version(new: Iterable[str], *, old: Iterable[str]) -> Iterator[str]:
