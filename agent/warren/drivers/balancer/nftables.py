@@ -301,7 +301,11 @@ class Nftables:
             await asyncio.sleep(self._scanned_at + self._scan_interval_s - loop.time())
             self._scanned_at, removed, self._removed = loop.time(), self._removed, set()
             config = self._config or config
-            is_clean = await self._conntrack.end_connections(config, self._plan.has, removed)
+            try:
+                is_clean = await self._conntrack.end_connections(config, self._plan.has, removed)
+            except DriverError:
+                self._removed |= removed
+                raise
             if not self._removed:
                 return is_clean
 

@@ -12,6 +12,7 @@ import pytest
 from warren.drivers.balancer.conntrack import Conntrack
 from warren.drivers.balancer.nftables import Nftables
 from warren.model.assignments import ServiceTraffic
+from warren.model.errors import DriverError
 from warren.model.services import Protocol
 
 from tests.contract.support import namespaces
@@ -313,3 +314,22 @@ async def test_rules_change_while_a_busy_host_goes_through_its_connections(
 
     assert connected(network).communicate("go\n", timeout=10)[0] == "closed\n"
     assert conntrack.looks == 1
+
+
+@pytest.mark.usefixtures("no_rules", "network")
+async def test_a_removed_task_is_probed_again_after_a_scan_that_failed() -> None:
+    probed = []
+
+    class FailingOnce(Conntrack):
+        async def end_connections(self, _config, _task_exists, removed=frozenset()) -> bool:
+            probed.append(removed)
+            if len(probed) == 2:
+                raise DriverError("nft failed")
+            return True
+
+    nftables = Nftables(layout="ranges", conntrack=FailingOnce(), scan_interval_s=0, scan_wait_s=30)
+    for address in (FIRST, SECOND, SECOND):
+        await apply(nftables, a_service(address))
+    await nftables.close()
+
+    assert probed == [set(), {FIRST}, {FIRST}]
