@@ -145,9 +145,12 @@ async def test_a_slot_can_change_only_its_port(edge: Edge, process: Process) -> 
     async with edge_network.listening(FIRST, PORT, close), edge_network.tasks(FIRST, port=8081):
         await edge.serve(a_route(), a_service(FIRST))
 
-        command = f"set server web.routes.0/t1 addr {FIRST} port 8081"
-        await HAProxyProcesses(process.run_dir).execute((command,))
+        sockets = HAProxyProcesses(process.run_dir)
+        await sockets.execute((f"set server web.routes.0/t1 addr {FIRST} port 8081",))
 
+        async with asyncio.timeout(10):  # HAProxy 3.0 applies the change after its reply.
+            while " 8081 " not in await sockets.query("show servers state web.routes.0"):
+                continue
         assert (await ask()).task == FIRST
 
 
