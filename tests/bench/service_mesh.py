@@ -1,4 +1,5 @@
-"""Measures the CPU time of a request through two proxies, next to two bare HAProxies with TLS.
+"""Measures the CPU time of a GET through two proxies, next to two bare HAProxies with TLS, and that
+of a POST and of an HTTP/2 call.
 
 Run `PYTHONPATH=collections python -m tests.bench.service_mesh` as root. It needs no cluster: the
 tasks are network namespaces, and the real driver controls their proxies. The bare HAProxies run in
@@ -7,6 +8,7 @@ the same namespaces with the same certificates, and call the same application.
 
 import asyncio
 import statistics
+import subprocess
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
@@ -18,12 +20,13 @@ from tests.bench import wrk
 from tests.bench.processes import Process
 from tests.bench.targets import report
 from tests.contract.support import namespaces, proxy_network
-from tests.contract.support.proxy_network import HTTP, PORT, MeshTask
+from tests.contract.support.proxy_network import GRPC, HTTP, PORT, MeshTask
 from tests.harness import debs
 
 RELEASES = {"2.6": "bookworm", "3.0": "trixie"}
 CONNECTIONS = 24
 ROUNDS = 3
+CALLS = 10_000
 _COMMON = """
     nbthread 1
     maxconn 1000
@@ -55,11 +58,22 @@ async def measure(version: str, haproxy: Path, directory: Path) -> None:
             )
             for _ in range(ROUNDS)
         ]
+        (body := directory / "body").write_bytes(bytes(100))
+        post = await _h2load_microseconds(web, api, "--h1", f"-c{CONNECTIONS}", f"-d{body}")
     theirs, ours = map(statistics.median, zip(*rounds, strict=True))
     ratio = statistics.median(proxied / plain for plain, proxied in rounds)
-    report(f"HAProxy {version}: CPU time of a request, two bare HAProxies", theirs, None, "µs")
-    report(f"HAProxy {version}: CPU time of a request, two proxies", ours, None, "µs")
+    report(f"HAProxy {version}: CPU time of a GET, two bare HAProxies", theirs, None, "µs")
+    report(f"HAProxy {version}: CPU time of a GET, two proxies", ours, None, "µs")
     report(f"HAProxy {version}: their ratio", ratio, 1.2)
+    report(f"HAProxy {version}: CPU time of a POST, two proxies", post, None, "µs")
+
+
+async def measure_http2(version: str, haproxy: Path, directory: Path) -> None:
+    async with proxy_network.node(directory, haproxy) as mesh:
+        web, api = await mesh.pair(GRPC, None)
+        await _run_haproxy(api, _APPLICATION, PORT)
+        call = await _h2load_microseconds(web, api, f"-m{CONNECTIONS}")
+    report(f"HAProxy {version}: CPU time of an HTTP/2 call, two proxies", call, None, "µs")
 
 
 def _files(task: MeshTask) -> str:
@@ -103,11 +117,27 @@ async def _microseconds(caller: MeshTask, address: str, pids: Sequence[int]) -> 
     return (last[0] - first[0]) / (last[1] - first[1]) * 1e6
 
 
+async def _h2load_microseconds(caller: MeshTask, callee: MeshTask, *options: str) -> float:
+    """Returns the median CPU time of both proxies for each call."""
+    url = f"http://{caller.mesh.services[callee.service].vip}:{PORT}/"
+    proxies = [Process(pid=pid) for pid in (*caller.workers(), *callee.workers())]
+
+    def send() -> float:
+        before = sum(each.seconds_with_children for each in proxies)
+        with namespaces.entered(caller.namespace):
+            output = subprocess.check_output(["h2load", f"-n{CALLS}", *options, url], timeout=120)
+        assert f" {CALLS} succeeded".encode() in output, output
+        return (sum(each.seconds_with_children for each in proxies) - before) / CALLS * 1e6
+
+    return statistics.median([await asyncio.to_thread(send) for _ in range(ROUNDS)])
+
+
 def main() -> None:
     for version, release in RELEASES.items():
         with tempfile.TemporaryDirectory() as name:
             haproxy = debs.program("haproxy", Path(name), "usr/sbin/haproxy", release)
-            asyncio.run(measure(version, haproxy, Path(name)))
+            for benchmark in (measure, measure_http2):
+                asyncio.run(benchmark(version, haproxy, Path(tempfile.mkdtemp(dir=name))))
     print()
 
 
