@@ -31,6 +31,8 @@ bugfixes:
   - Rolling back a caller's proxy no longer locks it out of services with ``mtls=strict``.
   - A peer can no longer block another peering by claiming the key of its border node.
   - A node with extra task networks and no services no longer reloads its load balancer rules at each check.
+  - Connections are no longer refused for a moment when ``open_ports`` is turned off, as it is for a Compose service that
+    gets a proxy, or when a port becomes part of a range.
   - With Python before 3.11.9, as on Debian 12, ``warren debug profile`` could freeze the daemon that it profiled.
 security_fixes:
   - A client could use ``CONNECT`` to pass the access rules of a route, or to forge ``Warren-Caller``.

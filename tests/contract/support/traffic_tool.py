@@ -10,6 +10,9 @@ it is listening.
 `count ADDRESS PORT COUNT` connects until stdin closes, at least COUNT times and for at most five
 minutes, and prints how often each server responded.
 
+`flood ADDRESS PORT` prints `sending`, and sends datagrams from one socket until stdin closes, for at
+most five minutes. It then prints how many were refused.
+
 `keep ADDRESS PORT` sends a datagram from one socket for each input line, and prints the responses.
 
 `hold ADDRESS PORT` prints the response on one connection. After the next input line, it prints
@@ -100,6 +103,20 @@ def _answer(channel: socket.socket) -> str:
         return "silence"
 
 
+def flood(address: str, port: int) -> None:
+    end, refused = time.monotonic() + 300, 0
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as channel:
+        channel.connect((address, port))
+        print("sending", flush=True)
+        while time.monotonic() < end and not select.select([sys.stdin], [], [], 0)[0]:
+            for _ in range(1000):
+                try:
+                    channel.send(b"?")
+                except ConnectionRefusedError:
+                    refused += 1
+    print(refused, flush=True)
+
+
 def keep(address: str, port: int) -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as channel:
         channel.connect((address, port))
@@ -158,6 +175,8 @@ if __name__ == "__main__":
             send(address, int(port), int(times))
         case ["count", address, port, least]:
             count(address, int(port), int(least))
+        case ["flood", address, port]:
+            flood(address, int(port))
         case ["hold", address, port]:
             hold(address, int(port))
         case ["keep", address, port]:

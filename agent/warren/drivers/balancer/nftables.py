@@ -20,6 +20,7 @@ import json
 import logging
 import zlib
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from ipaddress import IPv6Address
 
 from warren.drivers import fallbacks
@@ -109,7 +110,12 @@ class Nftables:
             changes = self._plan.change(services, frozenset(self._held))
             marker, self._digest = self._marker, self._digest + balancer_plan.digest(changes)
             is_new, self._services = _differ(self._services, services), services
+            before = self._scoped.frontends
             try:
+                if changes.before.keys() - changes.after.keys():
+                    # A port that moves to the second table must be there before it leaves this one.
+                    with suppress(DriverError):  # The call below reports it.
+                        await self._scoped.apply(config, services, keep=True)
                 if changes and self._is_in_kernel:
                     await self._change(config, layout, changes, marker)
                 elif not (is_new and self._is_in_kernel):
@@ -118,7 +124,6 @@ class Nftables:
                 self._is_in_kernel = False
                 raise
             self._installed = self._plan.published(services) - self._held.keys()
-            before = self._scoped.frontends
             try:
                 held = await self._scoped.apply(config, services)
             finally:

@@ -274,7 +274,8 @@ def _unmatched(balances: Mapping[Frontend, Distribution]) -> Iterable[str]:
 
 
 # The reject rule for published ports matches only new connections, because the host's outgoing
-# connections may use any source port.
+# connections may use any source port. `served` is looked up twice, because a transaction between
+# two lookups may move a frontend from `served_open` to it.
 _TABLE = """\
 add table ip warren
 delete table ip warren
@@ -330,6 +331,7 @@ table ip warren {{
   chain unserved {{
     ip daddr . ip protocol . th dport @served drop
     ip daddr . ip protocol @served_open drop
+    ip daddr . ip protocol . th dport @served drop
     goto refuse
   }}
   chain refuse {{

@@ -39,9 +39,12 @@ class ScopedTable:
         """The frontends of the last successful `apply`."""
 
     async def apply(
-        self, config: BalancerConfig, services: Mapping[str, ServiceTraffic]
+        self, config: BalancerConfig, services: Mapping[str, ServiceTraffic], *, keep: bool = False
     ) -> tuple[HeldPort, ...]:
-        """Applies the scoped ports of the services, and returns those that a host process uses."""
+        """Applies the scoped ports of the services, and returns those that a host process uses.
+
+        With `keep`, the ports that the services no longer have stay until the next call.
+        """
         if self._plan is None or self._plan.config != config:
             self._plan = ScopedPlan(config)
         planned = self._plan.change(services)
@@ -51,6 +54,9 @@ class ScopedTable:
         frontends = tuple(
             each._replace(held=frozenset(self._held.get(each.span, ()))) for each in planned
         )
+        if keep:
+            spans = {each.span for each in frontends}
+            frontends += tuple(each for each in self.frontends if each.span not in spans)
         code, listed, _ = await run((*self._command, "list", "set", *TABLE.split(), CONTENTS))
         self._has_table = bool(frontends) or code == 0
         # An empty table is kept, because open connections to loopback ports still need it.

@@ -373,3 +373,39 @@ async def test_the_node_and_its_tasks_reach_it_at_its_translated_address(
 
     assert before == {port: {"refused"} for port in (80, 9000, 2222)}
     assert after == {80: {REMOTE}, 9000: {REMOTE}, 2222: {GATEWAY}, 8080: {public}}
+
+
+SINGLE = with_ports(Port(target=8080, published=8080, protocol=UDP))
+IN_RANGE = with_ports(Port(target=8070, target_end=8090, published=8070, protocol=UDP))
+OPEN = replace(with_ports(), open_ports=True)
+
+
+@pytest.mark.parametrize(
+    ("forms", "address", "rounds"),
+    [
+        pytest.param((OPEN, SINGLE), VIP, 150, id="open-single"),
+        pytest.param((OPEN, IN_RANGE), VIP, 3, id="open-range"),
+        pytest.param((SINGLE, IN_RANGE), VIP, 3, id="single-range"),
+        pytest.param((SINGLE, IN_RANGE), NODE, 3, id="published"),
+    ],
+)
+async def test_a_port_that_changes_its_form_refuses_nothing(
+    nftables: Nftables,
+    balanced_network: Network,
+    forms: tuple[ServiceTraffic, ...],
+    address: str,
+    rounds: int,
+) -> None:
+    """Drops what the balancer forwards, so that each datagram is the first of a flow."""
+    run("nft add table ip sink")
+    run("nft add chain ip sink drops { type filter hook forward priority 10 ; policy drop ; }")
+    await apply(nftables, forms[0])
+    netns = balanced_network.second if address == VIP else balanced_network.client
+
+    with balanced_network.start(TRAFFIC_TOOL, "flood", address, "8080", netns=netns) as client:
+        assert line(client) == "sending"
+        for form in forms * rounds:
+            await apply(nftables, form)
+        refused, _ = client.communicate("", timeout=30)
+
+    assert int(refused) == 0
