@@ -21,6 +21,7 @@ from pathlib import Path
 
 from tests.harness.fleet import cgroups
 from tests.harness.fleet.errors import FleetError
+from tests.harness.fleet.host import on_network_of
 from tests.hosts.example import archive, cluster, network
 from tests.hosts.example.network import HOME, PUBLIC, SITE, VISITOR
 
@@ -104,7 +105,7 @@ def without_warren(program: Path, seconds: int) -> Iterator[Result]:
 def with_warren(replicas: int, vip: str, seconds: int) -> Iterator[Result]:
     title = f"{replicas} replicas"
     clients = {
-        "virtual IP from w1": Client(prefix=network.on_network_of(HOME), url=f"http://{vip}:8080/"),
+        "virtual IP from w1": Client(prefix=on_network_of(HOME), url=f"http://{vip}:8080/"),
         "TLS through the edge": Client(prefix=network.inside(VISITOR), url=f"https://{SITE}/"),
     }
     scale(0)  # New processes have no peak from an earlier measurement.

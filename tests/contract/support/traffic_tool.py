@@ -10,8 +10,8 @@ it is listening.
 `count ADDRESS PORT COUNT` connects until stdin closes, at least COUNT times and for at most five
 minutes, and prints how often each server responded.
 
-`flood ADDRESS PORT` prints `sending`, and sends datagrams from one socket until stdin closes, for at
-most five minutes. It then prints how many were refused.
+`flood ADDRESS PORT` prints `sending`, and sends datagrams from one socket until stdin closes, for
+at most five minutes. It then prints how many were refused.
 
 `keep ADDRESS PORT` sends a datagram from one socket for each input line, and prints the responses.
 

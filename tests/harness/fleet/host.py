@@ -92,6 +92,13 @@ def is_running(host: Host) -> bool:
     return bool(cgroups.processes(host.cgroup))
 
 
+def on_network_of(host: Host) -> list[str]:
+    """Returns the prefix of a command that runs this machine's program in a container's network."""
+    for init in filter(cgroups.init_of_host, cgroups.processes(host.cgroup)):
+        return ["nsenter", f"--target={init}", "--net"]
+    raise FleetError(f"{host.name}: is not running as a container")
+
+
 def condition(host: Host) -> str:
     if not is_running(host):
         return "off" if host.root.is_dir() else "not created"

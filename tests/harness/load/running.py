@@ -1,5 +1,5 @@
-"""Runs load generators during a test, on this machine or on fleet hosts, and collects the
-results.
+"""Runs load generators during a test, in the network of this machine or of a fleet host, and
+collects the results.
 """
 
 import json
@@ -12,13 +12,16 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
 
+from tests.harness.fleet import fleets
+from tests.harness.fleet.host import on_network_of
+
 GENERATOR = Path(__file__).with_name("generator.py")
 ENDING_SECONDS = 30.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Stream:
-    """One generator. `where` is the fleet host to run it on, or empty for this machine."""
+    """One generator. `where` is the fleet host whose network it uses, or empty for this machine."""
 
     urls: tuple[str, ...]
     rate: float
@@ -73,11 +76,11 @@ def answers(report: Report, *, of: Literal["task", "version"]) -> Counter[str]:
 
 
 @contextmanager
-def load(streams: Sequence[Stream], ssh_config: Path | None = None) -> Iterator[Report]:
+def load(streams: Sequence[Stream], fleet: str = "") -> Iterator[Report]:
     """Sends requests during the block. The report is complete only after the block exits."""
     report = Report()
     with ExitStack() as stack:
-        running = [stack.enter_context(_process(stream, ssh_config)) for stream in streams]
+        running = [stack.enter_context(_process(stream, fleet)) for stream in streams]
         yield report
         for process in running:
             process.stdin.close()  # type: ignore[union-attr]
@@ -85,33 +88,25 @@ def load(streams: Sequence[Stream], ssh_config: Path | None = None) -> Iterator[
             report.add(_summary(process))
 
 
-def finish(streams: Sequence[Stream], ssh_config: Path | None = None) -> Report:
+def finish(streams: Sequence[Stream], fleet: str = "") -> Report:
     """Runs streams of a fixed duration to completion."""
     report = Report()
     with ExitStack() as stack:
-        for process in [stack.enter_context(_process(s, ssh_config)) for s in streams]:
+        for process in [stack.enter_context(_process(s, fleet)) for s in streams]:
             report.add(_summary(process, patience=ENDING_SECONDS + streams[0].seconds))
     return report
 
 
 @contextmanager
-def _process(stream: Stream, ssh_config: Path | None) -> Iterator[subprocess.Popen[str]]:
+def _process(stream: Stream, fleet: str) -> Iterator[subprocess.Popen[str]]:
     options = ["--rate", str(stream.rate), "--mode", stream.mode]
     options += ["--host", stream.host] if stream.host else []
     options += ["--ca", stream.ca] if stream.ca else []
     options += ["--seconds", str(stream.seconds), *stream.urls]
-    if stream.where:
-        assert ssh_config is not None, "hosts are reached by the fleet's ssh configuration"
-        subprocess.run(
-            ["scp", "-q", "-F", str(ssh_config), str(GENERATOR), f"{stream.where}:/run/generator"],
-            check=True,
-        )
-        # The generator gets the priority of wireguard-go. With a lower one, it starves on a busy
-        # host, and its requests time out although their responses have arrived.
-        python = ["nice", "-n", "-10", "/opt/warren/venv/bin/python3"]
-        command = ["ssh", "-F", str(ssh_config), stream.where, *python, "/run/generator", *options]
-    else:
-        command = [sys.executable, str(GENERATOR), *options]
+    # The generator stays outside the host's cgroup. On a busy machine, it would otherwise use up
+    # the host's share of CPU time, and the tasks would fail their health checks.
+    network = on_network_of(fleets.existing(fleet).host(stream.where)) if stream.where else []
+    command = [*network, sys.executable, str(GENERATOR), *options]
     # Linux divides CPU time between sessions first. In the test's session, a playbook could starve
     # the generator until its requests timed out.
     pipe = subprocess.PIPE
@@ -124,9 +119,8 @@ def _process(stream: Stream, ssh_config: Path | None) -> Iterator[subprocess.Pop
         if process.poll() is None:
             process.kill()
             process.wait()
-        for output in (process.stdout, process.stderr):
-            if output is not None:
-                output.close()
+        for opened in filter(None, (process.stdin, process.stdout, process.stderr)):
+            opened.close()
 
 
 def _summary(process: subprocess.Popen[str], patience: float = ENDING_SECONDS) -> dict[str, Any]:

@@ -7,13 +7,11 @@ Each network is a fleet. The router and the visitor are network namespaces. This
 address in both networks and forwards nothing between them.
 """
 
-import contextlib
 import shutil
 import sys
 from pathlib import Path
 
-from tests.harness.fleet import cgroups, commands, fleets, router
-from tests.harness.fleet.errors import FleetError
+from tests.harness.fleet import commands, fleets, router
 from tests.harness.fleet.fleets import Fleet
 
 PUBLIC = fleets.extend(Fleet(name="example", subnet="10.62.0.0/24", hosts=()), ["m1"], None)
@@ -50,15 +48,6 @@ def down() -> None:
 def inside(namespace: str) -> list[str]:
     """Returns the prefix of a command that runs in the router's or the visitor's network."""
     return ["ip", "netns", "exec", namespace]
-
-
-def on_network_of(host: fleets.Host) -> list[str]:
-    """Returns the prefix of a command that runs this machine's program in a host's network."""
-    for process in cgroups.processes(host.cgroup):
-        with contextlib.suppress(OSError):  # the process has exited
-            if Path(f"/proc/{process}/comm").read_text() == "systemd-network\n":
-                return ["nsenter", f"--target={process}", "--net"]
-    raise FleetError(f"{host.name} is not running: run `make example`")
 
 
 def _fleet(verb: str, fleet: Fleet, *options: str) -> None:

@@ -8,6 +8,7 @@ from xml.etree import ElementTree
 import pytest
 
 from tests.harness.fleet import ssh
+from tests.harness.fleet.host import on_network_of
 from tests.hosts.example import cluster, network
 from tests.hosts.example.network import (
     EDGE,
@@ -98,7 +99,7 @@ def test_the_same_scan_finds_a_forwarded_port() -> None:
 
 def test_the_edge_has_exactly_the_documented_ports_open() -> None:
     # Without its rate limit, ICMP reports every closed UDP port, so the silent ones are open.
-    sysctl = (*network.on_network_of(EDGE), "sysctl")
+    sysctl = (*on_network_of(EDGE), "sysctl")
     before = cluster.run(*sysctl, "--values", "net.ipv4.icmp_ratemask").strip()
     cluster.run(*sysctl, "net.ipv4.icmp_ratemask=0")
     try:

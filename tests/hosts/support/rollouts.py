@@ -15,9 +15,9 @@ from warren.model.views import RolloutView, ServiceApplied
 
 from tests.harness.commands import run
 from tests.harness.load.running import Stream, answers, finish
-from tests.harness.shared import REGISTRY
+from tests.harness.shared import FLEET, REGISTRY
 from tests.harness.waiting import wait_until
-from tests.hosts.support.web_load import PUBLISHED, SPEC, SSH_CONFIG, WEB
+from tests.hosts.support.web_load import PUBLISHED, SPEC, WEB
 
 Fleet = Callable[..., str]
 VERSIONS = ("1", "2", "crashes", "never-healthy", "turns-bad")
@@ -125,7 +125,7 @@ def shares_of(urls: Sequence[str], *, connections: int = FEW, where: str = "") -
     while counts.total() < connections:
         seconds = min(PIECE_SECONDS, (connections - counts.total()) / PER_SECOND + 0.5)
         stream = Stream(urls=tuple(urls), rate=PER_SECOND, seconds=seconds, where=where)
-        report = finish([stream], SSH_CONFIG)
+        report = finish([stream], FLEET)
         assert report.failures == [], report
         assert report.sent, "no request was sent"
         counts += answers(report, of="version")

@@ -99,7 +99,7 @@ def loaded(web: ServiceView, addresses: dict[str, str]) -> Loaded:
         virtual = Stream(urls=(f"http://{web.service.vip}:8080/",), rate=50, where="w1")
         on_new = (ports, ingress, virtual) if way == "all" else (replace(ingress, rate=250),)
         on_kept = (replace(stream, mode="keep") for stream in on_new)
-        with load((*on_new, *on_kept), SSH_CONFIG) as report:
+        with load((*on_new, *on_kept), FLEET) as report:
             yield report
         print(f"\n  {report}")
 

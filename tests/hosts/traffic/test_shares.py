@@ -12,6 +12,7 @@ from warren.model.views import ServiceView
 
 from tests.bench.figures import offer
 from tests.harness.load.running import Stream, answers, finish, load
+from tests.harness.shared import FLEET
 from tests.harness.waiting import wait_until
 from tests.hosts.support.rule_monitor import rules_watched
 from tests.hosts.support.web_load import SSH_CONFIG, WEB, Scale, all_nodes, image, scale, web
@@ -63,7 +64,7 @@ def test_no_connection_of_8000_fails_during_300_weight_changes(
     connections = 0
 
     while connections < 8000:  # A slow machine needs more than one round.
-        with rules_watched(["w1"], SSH_CONFIG) as changes, load(streams, SSH_CONFIG) as report:
+        with rules_watched(["w1"], SSH_CONFIG) as changes, load(streams, FLEET) as report:
             begin = time.monotonic()
             for number, name in zip(range(CHANGES), cycle(WEIGHTS), strict=False):
                 # The changes are spread over the time in which connections are made.
@@ -100,7 +101,7 @@ def count(vip: str) -> dict[str, float]:
     """Returns each task's measured share of new connections."""
     seconds = CONNECTIONS / PER_SECOND
     stream = Stream(urls=(url(vip),), rate=PER_SECOND, where="w1", seconds=seconds)
-    report = finish((stream,), SSH_CONFIG)
+    report = finish((stream,), FLEET)
     assert report.failures == [], report
     return {task: number / report.sent for task, number in answers(report, of="task").items()}
 

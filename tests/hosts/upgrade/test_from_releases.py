@@ -21,7 +21,7 @@ from warren.model.errors import WarrenError
 from tests.contract.support import extension_objects
 from tests.harness import ROOT
 from tests.harness.cluster import MANAGERS, Cluster
-from tests.harness.fleet import base, fleets
+from tests.harness.fleet import base
 from tests.harness.load.running import Stream, load
 from tests.harness.waiting import wait_until
 from tests.hosts.support import proxied_pair, service_mesh, workload
@@ -52,7 +52,7 @@ def test_an_upgrade_loses_no_request_and_restarts_no_task(
     tasks, started = running_tasks(cluster), start_times(cluster)
     assert source_digest(cluster, "m1") != checkout_digest()
 
-    with load(streams(cluster, release), fleets.existing(cluster.name).ssh_config) as report:
+    with load(streams(cluster, release), cluster.name) as report:
         for managers in (MANAGERS[:-1], MANAGERS[-1:]):
             if release != LATEST_RELEASE:
                 assert_the_service_mesh_is_refused(cluster)
