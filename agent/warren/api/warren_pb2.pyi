@@ -3806,6 +3806,7 @@ class Rollout(_message.Message):
     JOB_RUN_FIELD_NUMBER: _builtins.int
     JOB_FAILURES_FIELD_NUMBER: _builtins.int
     POLICY_OVERRIDDEN_FIELD_NUMBER: _builtins.int
+    LOST_PROXY_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     from_revision: _builtins.int
     to_revision: _builtins.int
@@ -3825,6 +3826,7 @@ class Rollout(_message.Message):
     job_run: _builtins.int
     job_failures: _builtins.int
     policy_overridden: _builtins.bool
+    lost_proxy: _builtins.bool
     @_builtins.property
     def policy(self) -> Global___UpdatePolicy: ...
     @_builtins.property
@@ -3877,10 +3879,11 @@ class Rollout(_message.Message):
         job_run: _builtins.int = ...,
         job_failures: _builtins.int = ...,
         policy_overridden: _builtins.bool = ...,
+        lost_proxy: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "ended_at", b"ended_at", "next_at", b"next_at", "policy", b"policy", "progress_at", b"progress_at", "ready_at", b"ready_at", "resumed_at", b"resumed_at", "started_at", b"started_at", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "analyses", b"analyses", "batch", b"batch", "batches", b"batches", "ended_at", b"ended_at", "failed", b"failed", "from_revision", b"from_revision", "id", b"id", "job_failures", b"job_failures", "job_run", b"job_run", "next_at", b"next_at", "phase", b"phase", "policy", b"policy", "policy_overridden", b"policy_overridden", "prepared", b"prepared", "progress_at", b"progress_at", "ready_at", b"ready_at", "reason", b"reason", "resumed_at", b"resumed_at", "rollback", b"rollback", "slots_before", b"slots_before", "started_at", b"started_at", "started_because", b"started_because", "started_by", b"started_by", "state", b"state", "step", b"step", "to_revision", b"to_revision", "version", b"version", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "analyses", b"analyses", "batch", b"batch", "batches", b"batches", "ended_at", b"ended_at", "failed", b"failed", "from_revision", b"from_revision", "id", b"id", "job_failures", b"job_failures", "job_run", b"job_run", "lost_proxy", b"lost_proxy", "next_at", b"next_at", "phase", b"phase", "policy", b"policy", "policy_overridden", b"policy_overridden", "prepared", b"prepared", "progress_at", b"progress_at", "ready_at", b"ready_at", "reason", b"reason", "resumed_at", b"resumed_at", "rollback", b"rollback", "slots_before", b"slots_before", "started_at", b"started_at", "started_because", b"started_because", "started_by", b"started_by", "state", b"state", "step", b"step", "to_revision", b"to_revision", "version", b"version", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ended_at: _TypeAlias = _typing.Literal["ended_at"]  # noqa: Y015
     _WhichOneofArgType__ended_at: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at"]  # noqa: Y015

@@ -235,7 +235,14 @@ class _Pass:
                 state, now, new_id, among, inputs.commands_version
             ),
             lambda state, among: rollout.decide(
-                state, now, inputs.applied, unreported, among, inputs.prepulls, inputs.pulled
+                state,
+                now,
+                inputs.applied,
+                unreported,
+                among,
+                inputs.prepulls,
+                inputs.pulled,
+                inputs.commands_version,
             ),
             lambda state, among: orchestrator.decide(
                 state, now, new_id, unreported, among, limit, inputs.pulled, inputs.commands_version

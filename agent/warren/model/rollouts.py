@@ -320,6 +320,8 @@ class Rollout:
     """The number of the awaited job run, first for `policy.before` and later for `policy.after`."""
     job_failures: int = 0
     """The number of failed job runs. Resuming the rollout starts another run."""
+    lost_proxy: bool = False
+    """A record of `Service.lost_proxy`, which must outlast the rollback's place in the history."""
     version: int = 0
     """The log index of the last change."""
 

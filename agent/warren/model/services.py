@@ -49,7 +49,7 @@ from warren.model.proxies import AppProtocol, MtlsMode, ProxySettings, TrafficPo
 from warren.model.resources import ResourceLimits as ResourceLimits
 from warren.model.resources import ResourceReservations as ResourceReservations
 from warren.model.resources import Resources as Resources
-from warren.model.rollouts import Rollout, Strategy, UpdateOrder, UpdatePolicy
+from warren.model.rollouts import Rollout, RolloutState, Strategy, UpdateOrder, UpdatePolicy
 from warren.model.routes import Route
 from warren.model.secrets import ConfigReference as ConfigReference
 from warren.model.secrets import SecretReference as SecretReference
@@ -642,11 +642,15 @@ class Service:
     @property
     def lost_proxy(self) -> bool:
         """True if a rollback has left the service without the proxy of another revision."""
-        return (
-            self.spec.proxy is None
-            and any(each.template.proxy is not None for each in self.revisions)
-            and any(each.backwards or each.rollback for each in self.rollouts)
-        )
+        if self.spec.proxy is not None:
+            return False
+        had_proxy = any(each.template.proxy is not None for each in self.revisions)
+        for each in reversed(self.rollouts):
+            if each.lost_proxy or (had_proxy and (each.backwards or each.rollback)):
+                return True
+            if each.state is RolloutState.COMPLETE:
+                break
+        return False
 
     @property
     def live_rollout(self) -> Rollout | None:

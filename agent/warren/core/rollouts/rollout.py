@@ -65,6 +65,7 @@ from warren.model.tasks import TaskState
 from warren.model.units import format_duration
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetRollout, StartRun
+from warren.state.versions import COMMANDS_VERSION, FIELDS_SINCE
 
 _STEPS_MAX = 50
 """The limit on steps in one decision. It is far above any valid chain of steps without waiting."""
@@ -78,6 +79,7 @@ def decide(
     among: TasksByService | None = None,
     prepulls: Mapping[str, PrepullStatus] | None = None,
     pulled: PullResults | None = None,
+    commands_version: int = COMMANDS_VERSION,
 ) -> Decision:
     """Advances the rollouts of the services in `among`, or of all services.
 
@@ -97,9 +99,12 @@ def decide(
         step = advance(
             contexts.build(state, service, tasks.values(), now, unreported, applied, waits, pulled)
         )
-        if step.rollout != before:
+        after = step.rollout
+        if service.lost_proxy and commands_version >= FIELDS_SINCE[Rollout, "lost_proxy"]:
+            after = replace(after, lost_proxy=True)
+        if after != before:
             command = SetRollout(
-                service=name, rollout=step.rollout, expected_version=before.version, now=now
+                service=name, rollout=after, expected_version=before.version, now=now
             )
             commands.append(command)
         elif step.awaits:

@@ -12,6 +12,7 @@ from warren.model import manifest
 from warren.model.identities import IdentitySettings
 from warren.model.proxies import AppProtocol, MtlsMode, ProxySettings, TrafficPolicy
 from warren.model.services import Port
+from warren.state.apply.rollouts import ROLLOUT_HISTORY_LIMIT
 
 from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
@@ -247,6 +248,27 @@ def test_a_rollback_that_removes_a_callers_proxy_does_not_lock_it_out(
     assert assignment.build(manager.state).services["web"].lost_proxy
     refused = warren("service", "update", "web", "-d", "--image", "web:2")
     assert "web.proxy: is required to call api (mtls: strict)" in refused.err
+
+
+@pytest.mark.parametrize("is_automatic", [False, True])
+def test_the_exemption_outlasts_the_history_and_ends_with_a_proxy(
+    apply: Apply, warren: Run, manager: InMemoryManager, is_automatic: bool
+) -> None:
+    web = a_service("web", secrets=[{"name": "key"}], update={"monitor": "0s", "keep_revisions": 1})
+    warren("secret", "create", "key", "--from-literal", "first")
+    apply(web)
+    image = "web:fails" if is_automatic else "web:2"
+    apply(web | {"proxy": True, "image": image}, an_api(mtls="strict"), options=())
+    if not is_automatic:
+        assert warren("rollout", "rollback", "web").code == 0
+
+    for value in range(ROLLOUT_HISTORY_LIMIT + 1):
+        assert warren("secret", "rotate", "key", "--from-literal", str(value)).code == 0
+        assert assignment.build(manager.state).services["web"].lost_proxy, value
+
+    assert apply(web | {"proxy": True}, an_api(mtls="permissive"), options=()).code == 0
+    assert apply(web | {"proxy": False}, options=()).code == 0
+    assert not assignment.build(manager.state).services["web"].lost_proxy
 
 
 def test_settings_that_see_only_the_ingress_warn_of_other_callers(apply: Apply) -> None:
