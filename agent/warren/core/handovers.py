@@ -8,6 +8,7 @@ state is never visible, because a transaction is applied atomically.
 from collections.abc import Collection, Sequence
 from datetime import datetime
 
+from warren.core.specs import stack_specs
 from warren.model.imports import ImportSpec
 from warren.model.proxies import AppProtocol
 from warren.model.records import replace
@@ -76,7 +77,9 @@ def pass_names(state: ClusterState, removed: ServiceSpec, now: datetime) -> PutI
     stored = state.imports.get(removed.name)
     if stored is None or stored.spec.stack or not removed.stack:
         return None
-    spec = replace(stored.spec, stack=removed.stack, aliases=removed.aliases)
+    taken = stack_specs.taken_names(removed, state)
+    aliases = tuple(each for each in removed.aliases if each not in taken)
+    spec = replace(stored.spec, stack=removed.stack, aliases=aliases)
     return PutImport(spec=spec, expected_version=stored.version, now=now)
 
 

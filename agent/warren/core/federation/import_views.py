@@ -9,6 +9,7 @@ from datetime import datetime
 from warren.core import names
 from warren.core.federation import sources
 from warren.core.federation.sources import Source
+from warren.core.specs import stack_specs
 from warren.core.traffic import network_policy
 from warren.model.catalogs import ExportedService
 from warren.model.errors import NotFound
@@ -73,9 +74,21 @@ def _warnings(state: ClusterState, spec: ImportSpec, found: tuple[Source, ...]) 
         yield from port_warnings(state, spec, local.spec)
     elif spec.share:
         yield f"share has no effect, because there is no local service {spec.name}"
+    if local is None:
+        yield from _name_warnings(state, spec)
     for caller in network_policy.services_in(spec.allow_from):
         if caller not in state.services:
             yield f"allow_from lists service {caller}, which does not exist"
+
+
+def _name_warnings(state: ClusterState, spec: ImportSpec) -> Iterator[str]:
+    others = (each.spec for each in state.imports.values())
+    for kind, shared in (
+        ("service", stack_specs.taken_names(spec, state)),
+        ("import", stack_specs.shared_names(spec, others)),
+    ):
+        for name, holder in shared.items():
+            yield f"in stack {spec.stack}, the name {name} is also used by {kind} {holder}"
 
 
 def _has_port(exported: ExportedService, port: Port) -> bool:

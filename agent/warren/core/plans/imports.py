@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 
 from warren.core import names
 from warren.core.federation import import_views
+from warren.core.specs import stack_specs
 from warren.core.traffic import network_policy
 from warren.model import stacks
 from warren.model.imports import Import, ImportSourceView, ImportSpec, ImportView
@@ -95,16 +96,18 @@ def service_removal_lines(state: ClusterState, spec: ServiceSpec) -> tuple[str, 
     if (imported := state.imports.get(spec.name)) is not None:
         peers = names.format_list(imported.spec.from_)
         found.append(f"{spec.name} keeps {imported.vip} as an import from {peers}")
-        found += _name_lines(spec, imported.spec)
+        found += _name_lines(state, spec, imported.spec)
         if spec.allow_from and not imported.spec.allow_from:
             who = "no service" if network_policy.is_closed(state) else "every service"
             found.append(f"the import has no allow_from, so {who} may then call {spec.name}")
     return tuple(found)
 
 
-def _name_lines(removed: ServiceSpec, imported: ImportSpec) -> Iterator[str]:
+def _name_lines(state: ClusterState, removed: ServiceSpec, imported: ImportSpec) -> Iterator[str]:
     """Says which of the names that a service had in its stack lead to the import."""
-    had = stacks.names_of(removed.stack, removed.name, removed.aliases) if removed.stack else ()
+    own = stacks.names_of(removed.stack, removed.name, removed.aliases) if removed.stack else ()
+    taken = stack_specs.taken_names(removed, state)
+    had = [each for each in own if each not in taken]
     has = stacks.names_of(imported.stack, imported.name, imported.aliases)
     kept = [each for each in had if each in has and imported.stack == removed.stack]
     if kept:

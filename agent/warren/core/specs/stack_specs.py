@@ -2,6 +2,8 @@
 time.
 """
 
+from collections.abc import Iterable
+
 from warren.model import stacks
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.imports import ImportSpec
@@ -16,15 +18,26 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     A service that is being removed no longer holds its names.
     """
     check_aliases(spec, spec.name)
-    if not spec.stack or spec.is_job:
-        return
+    if not spec.is_job:
+        for name, holder in taken_names(spec, state).items():
+            raise FailedPrecondition(_conflict_message(spec, name, holder))
+
+
+def taken_names(spec: ServiceSpec | ImportSpec, state: ClusterState) -> dict[str, str]:
+    """Returns those of the spec's names that other services of its stack have, with each holder."""
+    services = (each.spec for each in state.services.values() if not each.removing)
+    return shared_names(spec, (each for each in services if not each.is_job))
+
+
+def shared_names(
+    spec: ServiceSpec | ImportSpec, others: Iterable[ServiceSpec | ImportSpec]
+) -> dict[str, str]:
+    """Returns those of the spec's names that others in its stack have too, with each holder."""
+    if not spec.stack:
+        return {}
     own = _names(spec)
-    for other in state.services.values():
-        is_beside = other.spec.stack == spec.stack and other.spec.name != spec.name
-        if is_beside and not other.removing and not other.spec.is_job:
-            for name in _names(other.spec):
-                if name in own:
-                    raise FailedPrecondition(_conflict_message(spec, name, other.spec.name))
+    beside = (each for each in others if each.stack == spec.stack and each.name != spec.name)
+    return {name: each.name for each in beside for name in _names(each) if name in own}
 
 
 def check_aliases(spec: ServiceSpec | ImportSpec, path: str) -> None:
@@ -37,7 +50,7 @@ def check_aliases(spec: ServiceSpec | ImportSpec, path: str) -> None:
             raise InvalidInput(f"{alias} is listed twice", path=f"{path}.aliases[{index}]")
 
 
-def _names(spec: ServiceSpec) -> tuple[str, ...]:
+def _names(spec: ServiceSpec | ImportSpec) -> tuple[str, ...]:
     return stacks.names_of(spec.stack, spec.name, spec.aliases)
 
 

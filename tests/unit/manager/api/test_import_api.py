@@ -237,3 +237,26 @@ async def test_an_import_keeps_the_names_of_the_service_that_it_replaces(removal
         "www._shop",
     }
     assert not again.changed
+
+
+async def test_an_import_does_not_get_a_name_that_another_service_takes_over() -> None:
+    successor = f"services: {{shop-new: {{{WEB}, stack: shop, aliases: [www]}}}}"
+    async with a_kit(STATE) as kit:
+        await declare(kit, f"{MOVING}\n{MOVED}")
+
+        plan = (await declare(kit, f"{successor}\n{MOVED}")).pruned[0].plan
+
+        assert [each for each in plan if "stack" in each] == ["in stack shop, the import keeps web"]
+        assert kit.state.imports["shop-web"].spec.aliases == ()
+
+
+async def test_an_import_warns_of_a_name_that_is_already_used_in_its_stack() -> None:
+    imports = "billing: {from: west, stack: shop, aliases: [www, pay]}, "
+    imports += "shop-pay: {from: west, service: billing, stack: shop}"
+    async with a_kit(STATE) as kit:
+        await declare(kit, f"{MOVING}\nimports: {{{imports}}}")
+
+        assert import_views.view(kit.state, "billing").warnings == (
+            "in stack shop, the name www is also used by service shop-web",
+            "in stack shop, the name pay is also used by import shop-pay",
+        )
