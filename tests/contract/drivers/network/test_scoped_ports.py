@@ -375,7 +375,7 @@ async def test_the_node_and_its_tasks_reach_it_at_its_translated_address(
     assert after == {80: {REMOTE}, 9000: {REMOTE}, 2222: {GATEWAY}, 8080: {public}}
 
 
-SINGLE = with_ports(Port(target=8080, published=8080, protocol=UDP))
+ALONE = with_ports(Port(target=8080, published=8080, protocol=UDP))
 IN_RANGE = with_ports(Port(target=8070, target_end=8090, published=8070, protocol=UDP))
 OPEN = replace(with_ports(), open_ports=True)
 
@@ -383,10 +383,10 @@ OPEN = replace(with_ports(), open_ports=True)
 @pytest.mark.parametrize(
     ("forms", "address", "rounds"),
     [
-        pytest.param((OPEN, SINGLE), VIP, 150, id="open-single"),
+        pytest.param((OPEN, ALONE), VIP, 150, id="open-single"),
         pytest.param((OPEN, IN_RANGE), VIP, 3, id="open-range"),
-        pytest.param((SINGLE, IN_RANGE), VIP, 3, id="single-range"),
-        pytest.param((SINGLE, IN_RANGE), NODE, 3, id="published"),
+        pytest.param((ALONE, IN_RANGE), VIP, 3, id="single-range"),
+        pytest.param((ALONE, IN_RANGE), NODE, 3, id="published"),
     ],
 )
 async def test_a_port_that_changes_its_form_refuses_nothing(
