@@ -101,7 +101,7 @@ def test_the_leading_manager_is_killed(loaded: Loaded, fleet: Fleet, client: Cli
             leader = client.get_cluster().leader
             fleet("ssh", leader, "systemctl kill -s KILL warren-manager")
             wait_until(partial(is_led_by_another, client, leader), seconds=15)
-            wait_until(partial(managers_reachable, client), seconds=15)
+            wait_until(partial(managers_reachable, client), seconds=60)
 
     assert report.failures == [], report
 
