@@ -644,11 +644,13 @@ class Service:
         """True if a rollback has left the service without the proxy of another revision."""
         if self.spec.proxy is not None:
             return False
-        had_proxy = any(each.template.proxy is not None for each in self.revisions)
+        proxied = {each.number for each in self.revisions if each.template.proxy is not None}
         for each in reversed(self.rollouts):
-            if each.lost_proxy or (had_proxy and (each.backwards or each.rollback)):
+            if each.lost_proxy or (proxied and (each.backwards or each.rollback)):
                 return True
-            if each.state is RolloutState.COMPLETE:
+            # The rollback still counts after a rotation that could not record it during an upgrade.
+            is_unrelated = proxied and proxied.isdisjoint((each.from_revision, each.to_revision))
+            if each.state is RolloutState.COMPLETE and not is_unrelated:
                 break
         return False
 

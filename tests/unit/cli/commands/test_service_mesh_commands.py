@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -269,6 +270,22 @@ def test_the_exemption_outlasts_the_history_and_ends_with_a_proxy(
     assert apply(web | {"proxy": True}, an_api(mtls="permissive"), options=()).code == 0
     assert apply(web | {"proxy": False}, options=()).code == 0
     assert not assignment.build(manager.state).services["web"].lost_proxy
+
+
+def test_the_exemption_survives_a_rotation_that_older_managers_cannot_record(
+    apply: Apply, warren: Run, manager: InMemoryManager
+) -> None:
+    web = a_service("web", secrets=[{"name": "key"}])
+    warren("secret", "create", "key", "--from-literal", "first")
+    apply(web)
+    apply(web | {"proxy": True}, an_api(mtls="strict"), options=())
+    assert warren("rollout", "rollback", "web").code == 0
+    assert warren("secret", "rotate", "key", "--from-literal", "second").code == 0
+
+    service = manager.state.services["web"]
+    unrecorded = tuple(replace(each, lost_proxy=False) for each in service.rollouts)
+
+    assert replace(service, rollouts=unrecorded).lost_proxy
 
 
 def test_settings_that_see_only_the_ingress_warn_of_other_callers(apply: Apply) -> None:
