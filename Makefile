@@ -27,7 +27,7 @@ RUN_SUITES := PYTHONPATH=$(CURDIR)/tests/harness/fast_start python -u -m tools.s
 
 .PHONY: $(shell grep -oE '^[a-z][a-z -]*:' Makefile | tr -d :)
 
-# List the main targets. docs/testing.md has the others.
+# List the main targets. docs/internals/testing.md has the others.
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
@@ -121,7 +121,7 @@ bench: setup ## Benchmark Warren against Docker Swarm; NAME=quick, scale, edge a
 bench-quick: setup
 	@tools/bench.py --quick $(if $(UPDATE),--update)
 
-# Test the dashboard in Chromium; PICTURES=1 takes the screenshots for docs/dashboard.md instead.
+# Test the dashboard in Chromium; PICTURES=1 takes the screenshots for docs/monitor/dashboard.md instead.
 dashboard: setup
 	@tools/apt-install tests/browser/apt-packages.txt
 	@$(if $(PICTURES),python -m tests.browser.pictures,pytest -q -n 2 --dist loadfile -p no:cacheprovider tests/browser)
@@ -143,7 +143,7 @@ bench-edge: setup
 bench-install: setup
 	@PYTHONPATH=collections python -m tests.bench.installation
 
-# Benchmark 100, 300 and 1,000 simulated nodes, or 1,000 with STORE=etcd; writes the results to docs/large-clusters.md.
+# Benchmark 100, 300 and 1,000 simulated nodes, or 1,000 with STORE=etcd; writes the results to docs/operate/large-clusters.md.
 bench-scale: setup
 	@PYTHONPATH=collections python -m tests.bench.scale --store $(STORE) --record
 

@@ -62,8 +62,8 @@ build_ignore:
   - drift.yml
   - etcd.yml
   - dist
-  - docs/decisions
-  - docs/design
+  - docs/internals/decisions
+  - docs/internals/design
   - examples
   - extensions/terraform
   - HACKING.md

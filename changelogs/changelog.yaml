@@ -292,7 +292,7 @@ releases:
         - Events - a restarted manager no longer reports earlier changes as events
           with the current time.
         - 'GitHub Action - the action updates only its own comment, and does not need
-          ``gh``. If you copied ``concurrency: deploy`` from ``docs/releases.md``,
+          ``gh``. If you copied ``concurrency: deploy`` from ``docs/install/releases.md``,
           use one group per ref, because a push to a pull request could cancel a waiting
           deployment.'
         - Images - applying a service with a missing or forbidden image no longer
@@ -454,7 +454,7 @@ releases:
         - Operating systems - hosts can run Ubuntu, the Red Hat family and other 64-bit
           Linux systems, on amd64 and arm64. They get a portable runtime under ``/opt/warren``,
           which ``site.yml`` builds on any control node. Debian 12 and 13 keep their
-          packages, unless you set ``warren_runtime`` to ``portable``. See ``docs/systems.md``
+          packages, unless you set ``warren_runtime`` to ``portable``. See ``docs/install/operating-systems.md``
           for what is tested.
         - Security check - ``warren security check`` and ``audit.yml`` find unsafe
           settings of hosts, managers, services and routes, and give the fix for each.
@@ -539,7 +539,7 @@ releases:
           probes a sample of the links.
         - Monitoring - new metrics and alerts cover the new features, worker sessions,
           overloaded and unreachable managers, failed jobs and tasks that run out
-          of memory. ``docs/metrics.md`` lists them.
+          of memory. ``docs/monitor/metrics.md`` lists them.
         - Networking - ``warren_cluster_extra_task_networks`` enlarges the task network
           of a running cluster. ``warren cluster info``, ``site.yml`` and an alert
           warn when a network is 80% full.
@@ -555,7 +555,7 @@ releases:
           ends with the reason and the last log lines. The task that applies the manifests
           reports ``changed``, and prints its whole result only with ``-v``.
         - Python API - some classes, functions and modules have new names. The names
-          of 0.1.0 and 0.2.0 remain as aliases; see ``docs/python-api.md``.
+          of 0.1.0 and 0.2.0 remain as aliases; see ``docs/reference/python-api.md``.
         - REST API - new endpoints list problems, jobs, stacks, the audit trail and
           the usage history, compare revisions, restart a service and open a terminal.
         - 'REST API - writes accept ``If-None-Match: *``, ``owner``, ``take_over``
@@ -572,7 +572,7 @@ releases:
           ``default_certificate``, ``proxy_protocol``, ``task_ca_secret``, ``task_server_name``,
           ``max_body_size``, ``compression``, ``hsts``, ``path_match`` and ``error_pages``.
           Routes also support catch-all hosts, ``tls: passthrough`` and ``protocol:
-          https``; see ``docs/ingress-recipes.md``.'
+          https``; see ``docs/networking/ingress-recipes.md``.'
         - Secrets - ``env`` in a secret's entry passes its value as an environment
           variable. The value is hidden in task status and events, even if the program
           prints it.
@@ -593,7 +593,7 @@ releases:
         without a registry, stateful services, sidecars, autoscaling, a service mesh,
         federation, extension points, etcd as a storage engine, and hosts other than
         Debian. The dashboard covers the whole cluster. You can upgrade directly from
-        0.1.0 or 0.2.0. Read the breaking changes and ``docs/upgrading.md`` first,
+        0.1.0 or 0.2.0. Read the breaking changes and ``docs/operate/upgrading.md`` first,
         especially if you deploy Compose files.
       security_fixes:
         - CLI - control characters in tables, events, errors and progress lines are
@@ -621,7 +621,7 @@ releases:
           a manager.
         - REST API - an unauthenticated client can no longer block a manager with
           large requests. Managers check credentials before they read a body, and
-          enforce the size, connection and rate limits in ``docs/rest.md``.
+          enforce the size, connection and rate limits in ``docs/reference/rest.md``.
         - Registries - if a registry redirects to another server, that server's token
           service does not receive the registry's credentials.
     fragments:

@@ -1,5 +1,5 @@
 ---
-# A three-member etcd cluster. Each member keeps its name and its volume (docs/stateful.md):
+# A three-member etcd cluster. Each member keeps its name and its volume (docs/storage/stateful-services.md):
 #   warren apply -f examples/etcd.yml
 # Other services connect to http://etcd:2379.
 service:

@@ -1,5 +1,5 @@
 ---
-# Three Redis members, each with a Sentinel that replaces a failed primary (docs/stateful.md):
+# Three Redis members, each with a Sentinel that replaces a failed primary (docs/storage/stateful-services.md):
 #   openssl rand -hex 16 | tr -d '\n' | warren secret create redis-password
 #   warren apply -f examples/redis-sentinel.yml
 # Clients ask the Sentinels at 1.tasks.redis:26379 to 3.tasks.redis:26379 for the primary of `main`.

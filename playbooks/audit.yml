@@ -1,6 +1,6 @@
 ---
 # Checks the hosts, the runtime, the managers, the services and the routes for unsafe settings, and writes one report.
-# It changes nothing on the hosts or in the cluster. See docs/security-check.md.
+# It changes nothing on the hosts or in the cluster. See docs/security/security-check.md.
 #
 #   ansible-playbook -i inventory/mine audit.yml
 #   ansible-playbook -i inventory/mine audit.yml -e audit_baseline=security-baseline.yml -e audit_fail_on=medium

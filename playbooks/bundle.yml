@@ -1,5 +1,5 @@
 ---
-# Builds the offline bundle on the control node, for hosts without internet access. See docs/bundle.md.
+# Builds the offline bundle on the control node, for hosts without internet access. See docs/install/air-gapped.md.
 #
 #   ansible-playbook bundle.yml
 #
@@ -11,7 +11,7 @@
 #   warren_bundle_images         additional images to include (default: none)
 #   warren_bundle_refresh        fetch newer versions from the mirror and the package index (default: false)
 #
-# For the other variables of the bundle role, see docs/roles.md.
+# For the other variables of the bundle role, see docs/reference/roles.md.
 - name: Build the offline bundle
   hosts: localhost
   gather_facts: false

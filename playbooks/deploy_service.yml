@@ -1,6 +1,6 @@
 ---
 # Deploys services, waits until they are running, and fails with the reason if they do not start. A new
-# revision is rolled out according to the service's `update` settings (see docs/rollouts.md), and a rollback
+# revision is rolled out according to the service's `update` settings (see docs/deploy/rollouts.md), and a rollback
 # counts as a failure. If a rollout is already in progress, the playbook waits for it.
 #
 #   ansible-playbook deploy-service.yml -e @examples/web.yml
@@ -12,13 +12,13 @@
 #   services             several manifests, as a list or a mapping by name; can be combined with `service`
 #   routes               standalone routes, with the options of warren.core.warren_route
 #   imports              services of peered clusters, with the options of warren.core.warren_import
-#   admission_policies   admission policies, with the keys in docs/admission.md
+#   admission_policies   admission policies, with the keys in docs/extend/admission.md
 #   custom_resource_definitions  kinds, with the options of warren.core.warren_custom_resource_definition
 #   custom_resources     objects of such kinds, each with kind, name and spec
 #   compose              Compose files of one application; resources that they no longer define are removed
 #   without_docker_socket  leave out the services in `compose` that only watch Docker, and run the others without
 #                        its socket (default: false)
-#   deploy_src           manifest file or directory, or a list of them; see docs/declarations.md
+#   deploy_src           manifest file or directory, or a list of them; see docs/deploy/declarations.md
 #   deploy_owner         owner of the declaration (default: none)
 #   deploy_prune         remove the resources of deploy_owner that are no longer declared (default: false)
 #   deploy_prune_keys    reset the keys that deploy_owner declared earlier and now omits (default: false)

@@ -1,6 +1,6 @@
 ---
 # Installs or updates etcd on the group warren_etcd, and gives the managers access to it or to an existing etcd.
-# site.yml does the same. Neither changes the storage engine of a cluster. See docs/storage-engines.md.
+# site.yml does the same. Neither changes the storage engine of a cluster. See docs/operate/storage-engines.md.
 #
 #   ansible-playbook -i inventory/mine etcd.yml --check --diff
 #   ansible-playbook -i inventory/mine etcd.yml -e etcd_defragment=yes

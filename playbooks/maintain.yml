@@ -1,7 +1,7 @@
 ---
 # Maintains hosts one at a time: drains the node, reboots the host or runs your tasks on it, and restores the
 # node's availability. A lease keeps other plays from taking another host down at the same time. If a node
-# does not drain in time, its availability is restored and the play fails. See docs/maintenance.md.
+# does not drain in time, its availability is restored and the play fails. See docs/operate/maintenance.md.
 #
 #   ansible-playbook -i inventory/mine maintain.yml -e maintain_nodes=w1,w2
 #   ansible-playbook -i inventory/mine maintain.yml -e maintain_nodes=w1 \

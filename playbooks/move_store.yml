@@ -1,6 +1,6 @@
 ---
 # Moves a running cluster to the storage engine that warren_store names. For etcd, it first sets up etcd and the
-# managers' access to it, as etcd.yml does. No daemon or task restarts. See docs/storage-engines.md.
+# managers' access to it, as etcd.yml does. No daemon or task restarts. See docs/operate/storage-engines.md.
 #
 #   ansible-playbook -i inventory/mine move-store.yml --check --diff
 #   ansible-playbook -i inventory/mine move-store.yml

@@ -1,6 +1,6 @@
 ---
 # Moves tasks to nodes that have joined or come back, a few tasks of each service at a time. See
-# docs/maintenance.md.
+# docs/operate/maintenance.md.
 #
 #   ansible-playbook rebalance.yml --check --diff      # show what would move
 #   ansible-playbook rebalance.yml

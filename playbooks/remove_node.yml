@@ -1,7 +1,7 @@
 ---
 # Removes hosts from the cluster one at a time: drains the node, removes it, and uninstalls Warren from the
 # host. An unreachable host is only removed from the cluster. Requires -e warren_reset_confirm=yes. Remove the
-# hosts from the inventory afterwards. See docs/nodes.md.
+# hosts from the inventory afterwards. See docs/operate/nodes.md.
 #
 #   ansible-playbook -i inventory/mine remove-node.yml --limit w4 -e warren_reset_confirm=yes --check --diff
 #   ansible-playbook -i inventory/mine remove-node.yml --limit w4 -e warren_reset_confirm=yes

@@ -1,7 +1,7 @@
 ---
 # Renames nodes to match the inventory. A node keeps its labels, volumes and tasks; only Warren's daemons are
 # restarted. Placement constraints are not rewritten, so the play fails first if the new name would force a
-# task to move. See docs/nodes.md.
+# task to move. See docs/operate/nodes.md.
 #
 #   ansible-playbook -i inventory/mine rename-node.yml --limit edge-1 --check
 #   ansible-playbook -i inventory/mine rename-node.yml --limit edge-1

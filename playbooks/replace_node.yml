@@ -2,7 +2,7 @@
 # Replaces a node with a new host, which takes over the node's name, labels, availability, weight and
 # keepalives. The old host can be a manager or a worker, and up or down; if it is up, it is drained first.
 # In the inventory, replace the old host with the new one under the same node name. A host that is already
-# the node is skipped. See docs/nodes.md.
+# the node is skipped. See docs/operate/nodes.md.
 #
 #   ansible-playbook -i inventory/mine replace-node.yml --limit w1 --check --diff
 #   ansible-playbook -i inventory/mine replace-node.yml --limit w1

@@ -1,7 +1,8 @@
 ---
 # Removes Warren, its state and all tasks from hosts. Requires -e warren_reset_confirm=yes. Local volumes and
 # pushed images stay on disk unless you ask for their removal. Nodes are not drained first. The etcd of the group
-# warren_etcd is removed only if the run includes all its hosts, and no manager still uses it. See docs/nodes.md.
+# warren_etcd is removed only if the run includes all its hosts, and no manager still uses it. See
+# docs/operate/nodes.md.
 #
 #   ansible-playbook -i inventory/mine reset.yml --limit w4 -e warren_reset_confirm=yes
 #

@@ -13,7 +13,8 @@
 #   warren_restore_force           if yes, restore even if a manager of the original cluster still responds
 #   warren_store                   storage engine of the restored cluster; etcd needs an empty prefix (default: raft)
 #
-# The playbook is safe to run again, including after an interruption. See docs/backup.md for the whole procedure.
+# The playbook is safe to run again, including after an interruption. See docs/operate/backup.md for the whole
+# procedure.
 - name: Verify the backup and check that the original cluster is down
   hosts: "{{ 'warren_managers:warren_workers' | warren.core.require_hosts(groups) }}"
   gather_facts: false

@@ -1,7 +1,7 @@
 ---
 # Restores a backup into an existing or new local volume. The backup is verified first, and the volume is
 # unchanged until all data is on the node's disk. Then the volume's previous contents are deleted. See
-# docs/volumes.md.
+# docs/storage/volumes.md.
 #
 #   ansible-playbook -i inventory/mine restore-volume.yml \
 #     -e volume_name=pg-data -e volume_archive=/srv/backups/pg-data-….volume -e volume_quiesce=stop

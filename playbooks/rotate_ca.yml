@@ -1,6 +1,6 @@
 ---
 # Rotates the cluster CA and the identity CA, with all certificates that they issued. The cluster performs the
-# rotations without dropping connections; this playbook starts them and waits. See docs/cluster-ca.md.
+# rotations without dropping connections; this playbook starts them and waits. See docs/security/cluster-ca.md.
 #
 #   ansible-playbook rotate-ca.yml                             # users have seven days to renew
 #   ansible-playbook rotate-ca.yml -e warren_ca_overlap=0s     # retire the old CA immediately

@@ -1,6 +1,6 @@
 ---
 # Revokes old join tokens and optionally creates a new one. Nodes that have joined need no token, and site.yml
-# creates its own. A second run within `join_token_max_age` changes nothing. See docs/key-rotation.md.
+# creates its own. A second run within `join_token_max_age` changes nothing. See docs/security/key-rotation.md.
 #
 #   ansible-playbook rotate-join-tokens.yml --check
 #   ansible-playbook rotate-join-tokens.yml -e join_token_max_age=0s      # revoke all, such as after a leak

@@ -1,6 +1,6 @@
 ---
 # Rotates the WireGuard keys of nodes. The cluster rotates one node at a time without packet loss; this
-# playbook starts the rotation and waits. See docs/key-rotation.md.
+# playbook starts the rotation and waits. See docs/security/key-rotation.md.
 #
 #   ansible-playbook rotate-mesh-keys.yml
 #   ansible-playbook rotate-mesh-keys.yml -e warren_mesh_key_max_age=90d

@@ -1,7 +1,7 @@
 ---
 # Sets a new value for a secret, rolls out the services that track its latest version, and waits for them. If
 # a service's tasks fail with the new value, the service is rolled back to the previous version and the
-# playbook fails with the reason. An unchanged value changes nothing. See docs/secrets.md.
+# playbook fails with the reason. An unchanged value changes nothing. See docs/deploy/secrets.md.
 #
 #   ansible-playbook rotate-secret.yml -e @examples/secret.yml --ask-vault-pass
 #   ansible-playbook rotate-secret.yml -e secret_name=web-tls -e secret_src=/etc/ssl/private/web.key

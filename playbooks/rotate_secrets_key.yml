@@ -1,7 +1,7 @@
 ---
 # Re-encrypts every version of every secret with a new data key, under a new key-encryption key. Values and
 # services are not affected. The cluster re-encrypts a few versions at a time; after an interruption, run the
-# playbook again to wait for the rotation in progress. See docs/key-rotation.md.
+# playbook again to wait for the rotation in progress. See docs/security/key-rotation.md.
 #
 #   ansible-playbook rotate-secrets-key.yml
 #   ansible-playbook rotate-secrets-key.yml -e secrets_key_max_age=90d

@@ -1,10 +1,10 @@
 ---
-# Creates a cluster from the inventory, or updates an existing one to match it. See docs/bootstrap.md.
+# Creates a cluster from the inventory, or updates an existing one to match it. See docs/install/cluster.md.
 #
 #   ansible-playbook -i inventory/mine site.yml --check --diff
 #   ansible-playbook -i inventory/mine site.yml
 #
-# Its variables are those of the roles; see docs/roles.md.
+# Its variables are those of the roles; see docs/reference/roles.md.
 - name: Run preflight checks
   hosts: warren_managers:warren_workers
   gather_facts: false

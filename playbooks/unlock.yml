@@ -1,6 +1,6 @@
 ---
 # Sends the autolock passphrase to all locked managers. With autolock, a manager is locked after every start.
-# If no manager is locked, nothing changes. See docs/secrets.md.
+# If no manager is locked, nothing changes. See docs/deploy/secrets.md.
 #
 #   ansible-playbook unlock.yml -e @vaulted.yml --ask-vault-pass
 #

@@ -1,7 +1,7 @@
 ---
 # Upgrades Warren: first the managers one at a time with the leader last, then the workers in batches.
 # Containers keep running. The upgrade stops as soon as a manager, node or service becomes unhealthy. To
-# downgrade, run the older version's playbook with its bundle. See docs/upgrading.md.
+# downgrade, run the older version's playbook with its bundle. See docs/operate/upgrading.md.
 #
 #   ansible-playbook -i inventory/mine upgrade.yml -e warren_bundle=$PWD/bundle --check --diff
 #   ansible-playbook -i inventory/mine upgrade.yml -e warren_bundle=$PWD/bundle

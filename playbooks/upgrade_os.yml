@@ -1,7 +1,7 @@
 ---
 # Upgrades packages with apt or dnf one host at a time, and reboots the hosts that need it. Each node is drained
 # first, under the same lease as in maintain.yml. Its availability is restored afterwards, even after a failure,
-# which stops the play. Hosts that are up to date are skipped. See docs/maintenance.md.
+# which stops the play. Hosts that are up to date are skipped. See docs/operate/maintenance.md.
 #
 #   ansible-playbook -i inventory/mine upgrade-os.yml --check     # show which hosts need an upgrade
 #   ansible-playbook -i inventory/mine upgrade-os.yml --limit w1,w2

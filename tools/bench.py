@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Benchmarks Warren and then Docker Swarm on dedicated hosts, and records the results.
 
-    make bench               runs everything, and writes docs/benchmark.json and docs/benchmark.md
-    make bench-quick         prints the main results in three minutes, and leaves the hosts running
-    tools/bench.py --update  deploys changed sources to existing hosts first
-    tools/bench.py --compare [GROUP ...]
+    make bench               runs everything, and writes docs/reference/benchmarks.json and
+    docs/reference/benchmarks.md make bench-quick         prints the main results in three minutes,
+    and leaves the hosts running tools/bench.py --update  deploys changed sources to existing hosts
+    first tools/bench.py --compare [GROUP ...]
                              runs and records only the comparison with Swarm, or parts of it, and
                              keeps the hosts, powered off
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes the tables of supported Compose keys into docs/compose.md. `tools/generate` runs it.
+"""Writes the tables of Compose keys into docs/deploy/compose.md. `tools/generate` runs it.
 
 The data is in `agent/warren/compose/converting/keys.py`, which the converter also uses. A test
 fails if the page is outdated.
@@ -10,7 +10,7 @@ from pathlib import Path
 
 from warren.compose.converting.keys import DEPLOY, FILE, SERVICE, KeySupport, Support
 
-PAGE = Path(__file__).resolve().parent.parent / "docs/compose.md"
+PAGE = Path(__file__).resolve().parent.parent / "docs/deploy/compose.md"
 HEADING = "\n## Supported keys\n"
 
 

@@ -1,4 +1,4 @@
-"""Finds the code that deletes files, and compares it with docs/design/deletion.md.
+"""Finds the code that deletes files, and compares it with docs/internals/design/deletion.md.
 
 Used by `check_tree.py`, so that a new deletion is listed together with its evidence. It finds the
 functions of the agent and of the plugins that delete directly, and the files of roles and playbooks
@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-PAGE = "docs/design/deletion.md"
+PAGE = "docs/internals/design/deletion.md"
 _DELETES = re.compile(r"(rmtree|unlink|(os|disk)\.(remove|f?truncate))\b|DELETE FROM")
 _TASK_DELETES = re.compile(
     r"^\s*((absent|swept|restored):|RuntimeDirectory=)"

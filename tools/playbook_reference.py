@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes docs/playbooks.md from the header comments in playbooks/. `tools/generate` runs it.
+"""Writes docs/reference/playbooks.md from the headers in playbooks/. `tools/generate` runs it.
 
 A header consists of blocks that are separated by an empty comment line. An indented block is an
 example. A block that starts with "Variables" lists one variable per entry: the name, two spaces,
@@ -15,7 +15,7 @@ from itertools import groupby, takewhile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-PAGE = ROOT / "docs/playbooks.md"
+PAGE = ROOT / "docs/reference/playbooks.md"
 CONTEXT = "warren_context"
 """The variable that most playbooks share. The page describes it once, in the introduction."""
 
@@ -26,8 +26,9 @@ _INTRODUCTION = """\
 # Playbook reference
 
 This page lists every playbook with its variables. In a checkout, run a playbook by the name shown
-here, such as `remove-node.yml`. With the [installed collection](releases.md), the same playbook is
-`warren.core.remove_node`, and in [AWX](awx.md) it is `playbooks/remove_node.yml`.
+here, such as `remove-node.yml`. With the [installed collection](../install/releases.md), the same
+playbook is `warren.core.remove_node`, and in [AWX](../extend/awx.md) it is
+`playbooks/remove_node.yml`.
 
 Playbooks never prompt for input. Add `--check --diff` to preview a run.
 Set variables with `-e` or in an AWX survey. Playbooks that install Warren also read the
@@ -132,7 +133,7 @@ def _markdown(text: str) -> str:
 
     def replace(found: re.Match[str]) -> str:
         if page := found["page"]:
-            return f"[{page}]({page})"
+            return f"[{page}](../{page})"
         return f"`{found[0]}`" if found["code"] else found[0]
 
     return _MARKUP.sub(replace, text)

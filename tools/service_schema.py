@@ -3,9 +3,9 @@
 
 `tools/generate` runs this before it generates the protobuf code. The argument specs and
 documentation fragments of warren_service and warren_route are regenerated in full. warren.proto and
-the table in docs/services.md only get their missing entries, so field numbers stay stable and rows
-can be edited by hand. That page's list of the fields that change without a rollout is regenerated
-in full.
+the table in docs/deploy/services.md only get their missing entries, so field numbers stay stable
+and rows can be edited by hand. That page's list of the fields that change without a rollout is
+regenerated in full.
 """
 
 import re
@@ -27,7 +27,7 @@ from warren.model.units import Bytes
 
 ROOT = Path(__file__).resolve().parent.parent
 PROTO = ROOT / "agent/warren/api/warren.proto"
-PAGE = ROOT / "docs/services.md"
+PAGE = ROOT / "docs/deploy/services.md"
 ARGUMENTS = ROOT / "plugins/module_utils/service_arguments.py"
 DOCUMENTATION = ROOT / "plugins/doc_fragments/service.py"
 ROUTE_ARGUMENTS = ROOT / "plugins/module_utils/route_arguments.py"

@@ -1,10 +1,11 @@
-"""Adds generated pages to the docs site: the README as home page, and the collection reference.
+"""Completes the docs site: its navigation, home page, collection reference and redirects.
 
 MkDocs calls the `on_*` hooks (see mkdocs.yml). antsibull-docs generates the reference from the
 `ansible-doc` output for roles, modules and plugins.
 """
 
 import os
+import posixpath
 import re
 import subprocess
 import sys
@@ -21,10 +22,18 @@ from mkdocs.structure.pages import Page
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT))
 
-from tools import links  # noqa: E402
+from tools import links, navigation  # noqa: E402
 
 REFERENCE = "reference"
 BUILTIN = "https://docs.ansible.com/ansible/latest/collections/ansible/builtin/"
+
+
+def on_config(config: MkDocsConfig) -> None:
+    sections = navigation.sections()
+    sections["Reference"]["Collection reference"] = f"{REFERENCE}/index.md"
+    config.nav = [{"Overview": "index.md"}, {"All pages": "README.md"}]
+    for title, pages in sections.items():
+        config.nav.append({title: [{name: page} for name, page in pages.items()]})
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
@@ -44,6 +53,9 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     files.append(File.generated(config, "index.md", content=readme))
     for name, content in reference():
         files.append(File.generated(config, f"{REFERENCE}/{name}.md", content=content))
+    for old, new in navigation.redirects().items():
+        content = _redirect(posixpath.relpath(_url(new), posixpath.dirname(old) or "."))
+        files.append(File.generated(config, _url(old), content=content))
     return files
 
 
@@ -74,6 +86,19 @@ def reference() -> Iterator[tuple[str, str]]:
                 source.read_text(), writer_name="html5", settings_overrides=settings
             )
             yield source.stem, f"# {parts['title']}\n\n<div>\n{_linked(parts['body'])}\n</div>\n"
+
+
+def _url(page: str) -> str:
+    return page.replace("README.md", "index.md").removesuffix(".md") + ".html"
+
+
+def _redirect(url: str) -> str:
+    """Returns a page that forwards to `url`. Only the script can keep the fragment."""
+    return (
+        f'<!doctype html><title>Moved</title><link rel="canonical" href="{url}">'
+        f'<script>location.replace("{url}" + location.hash)</script>'
+        f'<meta http-equiv="refresh" content="0; url={url}"><a href="{url}">Moved</a>'
+    )
 
 
 def _linked(body: str) -> str:

@@ -1,5 +1,5 @@
 ---
-# All resources of a shop in one declaration (docs/declarations.md):
+# All resources of a shop in one declaration (docs/deploy/declarations.md):
 #   warren apply -f examples/declaration --owner shop --prune
 services:
   shop:

@@ -1,5 +1,5 @@
 ---
-# Publishes the service `hello` through a Cloudflare tunnel. See docs/cloudflare-tunnel.md.
+# Publishes the service `hello` through a Cloudflare tunnel. See docs/networking/cloudflare-tunnel.md.
 #
 #   CLOUDFLARE_API_TOKEN=… ansible-playbook tunnel.yml -e zone=example.com -e credentials_file=tunnel.json
 - name: Publish the service through a Cloudflare tunnel

@@ -1,5 +1,5 @@
 ---
-# Sends the logs of all tasks to a collector with rsyslog, as JSON lines over TCP. See docs/log-shipping.md.
+# Sends the logs of all tasks to a collector with rsyslog, as JSON lines over TCP. See docs/monitor/log-shipping.md.
 # ansible-playbook examples/log-shipping/ship-logs.yml -e log_host=logs.example -e log_port=5170
 - name: Ship the logs of tasks
   hosts: warren_managers:warren_workers

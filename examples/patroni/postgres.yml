@@ -1,5 +1,5 @@
 ---
-# Three PostgreSQL members under Patroni, which elects their primary through etcd (docs/stateful.md):
+# Three PostgreSQL members under Patroni, which elects their primary through etcd (docs/storage/stateful-services.md):
 #   openssl rand -hex 16 | tr -d '\n' | warren secret create postgres-password
 #   warren apply -f examples/etcd.yml -f examples/patroni/postgres.yml
 # Clients connect to

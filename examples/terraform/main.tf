@@ -1,4 +1,4 @@
-# A service with a secret, a config, a volume and a route. See docs/terraform.md.
+# A service with a secret, a config, a volume and a route. See docs/extend/terraform.md.
 #
 #   export TF_VAR_db_password=change-me
 #   tofu init

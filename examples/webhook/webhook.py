@@ -1,4 +1,6 @@
-"""A validating webhook that requires a change ticket for every new image. See docs/admission.md."""
+"""A validating webhook that requires a change ticket for every new image. See
+docs/extend/admission.md.
+"""
 
 import json
 import re

@@ -1,5 +1,5 @@
 ---
-# A validating webhook that runs in the cluster, and its admission policy (docs/admission.md):
+# A validating webhook that runs in the cluster, and its admission policy (docs/extend/admission.md):
 #   warren apply -f examples/webhook
 configs:
   change-ticket: {src: webhook.py}

@@ -1,6 +1,6 @@
 ---
 # Idempotently creates the AWX objects that Warren's playbooks need. It requires the awx.awx collection, and the
-# environment variables CONTROLLER_HOST, CONTROLLER_USERNAME and CONTROLLER_PASSWORD. See docs/awx.md.
+# environment variables CONTROLLER_HOST, CONTROLLER_USERNAME and CONTROLLER_PASSWORD. See docs/extend/awx.md.
 - name: Configure AWX for Warren
   hosts: localhost
   gather_facts: false

@@ -1,6 +1,6 @@
 ---
 # Example scrape_configs for a Prometheus server that runs on a node. For other addresses, and for
-# one that runs as a task, see docs/metrics.md.
+# one that runs as a task, see docs/monitor/metrics.md.
 scrape_configs:
   - job_name: warren-workers
     static_configs:

@@ -1,5 +1,5 @@
 ---
-# A cluster that stores its state in an etcd that Warren installs. See docs/storage-engines.md.
+# A cluster that stores its state in an etcd that Warren installs. See docs/operate/storage-engines.md.
 #
 # With etcd, any number of managers works, and one surviving manager is enough.
 warren_managers:

@@ -35,7 +35,8 @@ KNOWN_VERSIONS = {
     "fedora": r"\d+",
     "opensuse-leap": r"16\.\d+",
 }
-"""The systems in docs/systems.md, as patterns for VERSION_ID by ID of os-release."""
+"""The systems in docs/install/operating-systems.md, as patterns for VERSION_ID by ID of os-release.
+"""
 PACKAGE_MANAGERS = {"apt": "apt-get", "dnf": "dnf", "zypper": "zypper"}
 NATIVE_PACKAGE_MANAGERS = {"debian": "apt", "ubuntu": "apt", "suse": "zypper"}
 FEATURE_PROGRAMS = {

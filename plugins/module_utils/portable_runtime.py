@@ -5,7 +5,7 @@
 
 Each program names its loader, and the loader names the directories that it searches. These paths
 are overwritten with paths of the same length, so nothing else in the files moves. patchelf makes
-some of the programs crash; see docs/decisions/0068-portable-runtime.md.
+some of the programs crash; see docs/internals/decisions/0068-portable-runtime.md.
 """
 
 from __future__ import annotations

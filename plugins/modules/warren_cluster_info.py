@@ -46,7 +46,7 @@ RETURN = r"""
 cluster:
   description:
     - Summary of the cluster. Not returned if O(local=true).
-    - For each manager, C(log) has the status of its replicated log. See C(docs/metrics.md).
+    - For each manager, C(log) has the status of its replicated log. See C(docs/monitor/metrics.md).
     - C(nodes_silent) counts the ready nodes whose heartbeats are overdue, and C(silence) says why
       the leader has not marked them as down.
     - C(networks) has the usage and capacity of the mesh, task and virtual IP networks, and

@@ -47,7 +47,7 @@ options:
       - Builds the image on the host where the module runs, pushes it to the cluster, and deploys it
         by digest. Nothing is built if the cluster has an image from the same sources.
       - Either the directory or Git URL of the sources, or a dictionary with keys such as
-        C(context), C(dockerfile), C(args) and C(target). See C(docs/building-images.md).
+        C(context), C(dockerfile), C(args) and C(target). See C(docs/images/building-images.md).
       - O(image) is then the name of the built image, and optional. A sidecar can have this key too.
     type: raw
     version_added: 0.3.0

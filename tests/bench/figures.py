@@ -1,9 +1,9 @@
-"""Stores benchmark results in docs/benchmark.json and renders them into docs/benchmark.md.
+"""Stores benchmark results in docs/reference/benchmarks.json, and renders the page beside it.
 
 A benchmark calls `record(name, who, values)`. The title, target and command of each result are
 defined only in the JSON file.
 
-    python -m tests.bench.figures    regenerate docs/benchmark.md
+    python -m tests.bench.figures    regenerate docs/reference/benchmarks.md
 """
 
 import json
@@ -18,8 +18,8 @@ from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
-FILE = DOCS / "benchmark.json"
-PAGE = DOCS / "benchmark.md"
+FILE = DOCS / "reference/benchmarks.json"
+PAGE = DOCS / "reference/benchmarks.md"
 
 WARREN, SWARM = "Warren", "Swarm"
 PROXIES = "HTTP, beside other proxies"

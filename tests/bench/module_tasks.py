@@ -1,8 +1,8 @@
 """Measures the cost of a playbook task that changes nothing.
 
-Run `python -m tests.bench.module_tasks`. `--record` also updates docs/benchmark.md. The manager is
-a real process on loopback with mTLS, and its worker is simulated. "Another Python" is how Ansible
-runs a task on a host: it packages the module, and a new interpreter imports everything.
+Run `python -m tests.bench.module_tasks`. `--record` also updates docs/reference/benchmarks.md. The
+manager is a real process on loopback with mTLS, and its worker is simulated. "Another Python" is
+how Ansible runs a task on a host: it packages the module, and a new interpreter imports everything.
 """
 
 import argparse
@@ -39,7 +39,7 @@ APPLY = f"{SERVICES} unchanged services in one task"
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    parser.add_argument("--record", action="store_true", help="write docs/benchmark.md")
+    parser.add_argument("--record", action="store_true", help="write docs/reference/benchmarks.md")
     parser.add_argument(
         "--busy", action="store_true", help="mark the results as from a busy machine"
     )

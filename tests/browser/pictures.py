@@ -1,4 +1,4 @@
-"""Takes the screenshots of docs/dashboard.md, for `make dashboard PICTURES=1`."""
+"""Takes the screenshots of docs/monitor/dashboard.md, for `make dashboard PICTURES=1`."""
 
 import asyncio
 from pathlib import Path

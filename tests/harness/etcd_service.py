@@ -1,4 +1,6 @@
-"""Builds, declares and writes to the etcd of docs/stateful.md, for tests on real hosts."""
+"""Builds, declares and writes to the etcd of docs/storage/stateful-services.md, for tests on real
+hosts.
+"""
 
 import base64
 import json
@@ -77,7 +79,7 @@ def push_image(image: str, directory: Path) -> None:
 
 def manifest(image: str, **env: str) -> dict[str, Any]:
     """Returns the guide's manifest with this image, and with a port for the writer."""
-    service: dict[str, Any] = documented.services_in("stateful.md")[0]
+    service: dict[str, Any] = documented.services_in("storage/stateful-services.md")[0]
     service["image"] = image
     service["ports"][0]["published"] = PORT
     service["env"] |= env

@@ -159,7 +159,7 @@ def test_the_playbook_deploys_a_directory_and_removes_what_left_it(
 def test_the_documented_declaration_is_applied_by_its_play(
     playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
-    declared, play, *_ = blocks_in("declarations.md")
+    declared, play, *_ = blocks_in("deploy/declarations.md")
     directory, file = tmp_path / "deploy", tmp_path / "play.yml"
     directory.mkdir()
     (directory / "shop.yml").write_text(declared)

@@ -15,7 +15,7 @@ from tests.unit.images.image_kit import builder_environment, write_files
 @pytest.fixture
 def project(tmp_path: Path, environment: dict[str, str]) -> Path:
     environment |= builder_environment(tmp_path / "builder")
-    (service,) = documented.services_in("building-images.md")
+    (service,) = documented.services_in("images/building-images.md")
     files = {
         "Dockerfile": "FROM scratch\nCOPY index.html /\n",
         "index.html": "1",

@@ -19,7 +19,7 @@ secrets: {key: {environment: KEY}}
 """
 LOGGING = (
     "services.web.logging: is ignored: logs stay on the node for warren compose logs; to ship "
-    "them, see docs/log-shipping.md"
+    "them, see docs/monitor/log-shipping.md"
 )
 
 

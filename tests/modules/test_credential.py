@@ -25,7 +25,7 @@ def cluster(start_manager: Callable[[], InMemoryManager]) -> InMemoryManager:
 
 @pytest.fixture
 def job(environment: dict[str, str], cluster: InMemoryManager, tmp_path: Path) -> dict[str, str]:
-    """Returns what the credential type in docs/bootstrap.md injects for the cluster demo."""
+    """Returns what the credential type in docs/install/cluster.md injects for the cluster demo."""
     key = certificates.new_key()
     certificate = certificates.sign_operator(
         cluster.authority,

@@ -11,7 +11,9 @@ ABSENT = {"kind": "database", "name": "orders", "state": "absent"}
 
 
 def test_an_object_is_planned_kept_and_removed(call: Call, manager: InMemoryManager) -> None:
-    waiting = documented.tasks_in("custom-resources.md")[0]["warren.core.warren_custom_resource"]
+    waiting = documented.tasks_in("extend/custom-resources.md")[0][
+        "warren.core.warren_custom_resource"
+    ]
     shop = {"owner": "shop", "prune": True, "allow_empty": True}
 
     played = call(

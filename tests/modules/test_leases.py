@@ -47,7 +47,7 @@ def test_a_lease_is_renewed_and_released_by_its_claim(call: Call, manager: InMem
 def test_the_documented_block_drains_a_node_under_a_lease(
     play: Play, manager: InMemoryManager
 ) -> None:
-    (block,) = tasks_in("maintenance.md")
+    (block,) = tasks_in("operate/maintenance.md")
     tasks = json.loads(json.dumps([block]).replace("w1", "m1"))
 
     played = play({"ansible.builtin.debug": {"msg": "begin"}}, blocks=tasks)

@@ -163,7 +163,7 @@ def test_the_documented_maintenance_tasks_pass_the_check(
     playbook: Play, inventory: tuple[str, str]
 ) -> None:
     text = "".join(
-        (ROOT / n).read_text() for n in ("docs/maintenance.md", "playbooks/maintain.yml")
+        (ROOT / n).read_text() for n in ("docs/operate/maintenance.md", "playbooks/maintain.yml")
     )
     (path,) = set(re.findall(r"-e maintain_tasks=(\S+)", text))
 

@@ -45,7 +45,9 @@ def test_the_play_of_the_page_on_modules_runs(
     playbook: Play, manager: InMemoryManager, tmp_path: Path
 ) -> None:
     file = tmp_path / "shop.yml"
-    file.write_text(blocks_in("modules.md")[0].replace("context: production", "timeout: 10"))
+    file.write_text(
+        blocks_in("reference/modules.md")[0].replace("context: production", "timeout: 10")
+    )
 
     played = playbook(str(file), "-e", "version=1.5")
 

@@ -1,4 +1,6 @@
-"""Tests warren_ranking and warren_ranking_info with the example in docs/custom-schedulers.md."""
+"""Tests warren_ranking and warren_ranking_info with the example in
+docs/extend/custom-schedulers.md.
+"""
 
 from warren.testing.builders import a_node
 
@@ -6,7 +8,7 @@ from tests.harness.documented import tasks_in
 from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, task
 
-_RANKING, _SERVICE = tasks_in("custom-schedulers.md")
+_RANKING, _SERVICE = tasks_in("extend/custom-schedulers.md")
 POWER, ENCODER = _RANKING["warren.core.warren_ranking"], _SERVICE["warren.core.warren_service"]
 
 

@@ -41,7 +41,7 @@ def test_the_pairs_of_a_service_are_returned(call: Call, manager: InMemoryManage
 
 def test_the_guides_task_fails_for_plaintext_calls(play: Play, manager: InMemoryManager) -> None:
     deploy_pairs(manager)
-    (guide,) = tasks_in("service-traffic.md")
+    (guide,) = tasks_in("networking/traffic-between-services.md")
     # The fixture registers the result under its own name.
     documented = guide | {"failed_when": guide["failed_when"].replace("traffic.", "result_0.")}
     assert not play(documented).result["failed"]

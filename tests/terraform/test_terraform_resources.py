@@ -43,7 +43,9 @@ def test_the_example_applies_once_and_keeps_its_secret(tofu: Tofu, gateway: Gate
 
 
 def test_the_documented_configuration_applies(tofu: Tofu, gateway: Gateway) -> None:
-    blocks = re.findall(r"^```hcl\n(.*?)^```", (DOCS / "terraform.md").read_text(), re.M | re.S)
+    blocks = re.findall(
+        r"^```hcl\n(.*?)^```", (DOCS / "extend/terraform.md").read_text(), re.M | re.S
+    )
     gateway.ask("PUT", "/services/legacy", {"image": "registry.example/legacy:1"})
     tofu.environment |= {**gateway.variables(AccessRole.OPERATOR), "TF_VAR_db_password": "x"}
 

@@ -1,35 +1,58 @@
 """Checks that readers can find every page of the docs, and that table columns have headings."""
 
 import re
-from collections.abc import Iterator
 from itertools import pairwise
 from pathlib import Path
-from typing import Any
 
-import yaml
+import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
-DOCS = ROOT / "docs"
-GENERATED = {"index.md", "reference/index.md"}
-"""The navigation entries that tools/site_pages.py creates during the build."""
+from tools import navigation
+from tools.navigation import DOCS
+
+ROOT = DOCS.parent
+SECTIONS = navigation.sections()
+PAGES = [page for pages in SECTIONS.values() for page in pages.values()]
 _CODE_BLOCK = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 _DELIMITER_ROW = re.compile(r"\|(\s*:?-+:?\s*\|)+")
 
 
-def test_the_site_navigation_lists_every_page_once() -> None:
-    nav = yaml.safe_load((ROOT / "mkdocs.yml").read_text())["nav"]
+def test_the_index_lists_every_page_once():
+    pages = {path.relative_to(DOCS).as_posix() for path in DOCS.rglob("*.md")} - {"README.md"}
 
-    assert sorted(nav_pages(nav)) == sorted(top_level_pages() | GENERATED)
+    assert sorted(PAGES) == sorted(page for page in pages if "/decisions/0" not in page)
 
 
-def test_the_index_links_to_every_page() -> None:
-    assert top_level_pages() - {"README.md"} - linked_from(DOCS / "README.md") == set()
+def test_each_section_of_the_index_is_one_folder():
+    folders = [
+        {str(Path(page).parent).removesuffix("/decisions") for page in pages.values()}
+        for pages in SECTIONS.values()
+    ]
+
+    assert [each for each in folders if len(each) != 1] == []
+    assert len(set.union(*folders)) == len(folders)
+
+
+@pytest.mark.parametrize("page", [page for page in PAGES if not page.endswith("README.md")])
+def test_a_file_name_consists_of_words_from_the_title(page):
+    title = re.search(r"^# (.*)", (DOCS / page).read_text(), re.MULTILINE)[1]
+    letters = title.lower().replace(" ", "")
+
+    # The first five letters match `upgrading` with "Upgrade".
+    assert [word for word in Path(page).stem.split("-") if word[:5] not in letters] == []
+
+
+def test_every_redirect_leads_from_a_former_page_to_an_existing_one():
+    redirects = navigation.redirects()
+
+    assert redirects["mesh.md"] == "networking/wireguard.md"
+    assert [old for old in redirects if (DOCS / old).exists()] == []
+    assert [new for new in redirects.values() if not (DOCS / new).exists()] == []
 
 
 def test_the_decision_index_links_to_every_decision() -> None:
-    decisions = {path.name for path in (DOCS / "decisions").glob("*.md")} - {"README.md"}
+    decisions = {path.name for path in (DOCS / "internals/decisions").glob("*.md")} - {"README.md"}
 
-    assert decisions - linked_from(DOCS / "decisions/README.md") == set()
+    assert decisions - linked_from(DOCS / "internals/decisions/README.md") == set()
 
 
 def test_every_table_column_has_a_heading() -> None:
@@ -41,21 +64,6 @@ def test_every_table_column_has_a_heading() -> None:
 
     assert headers
     assert [(page, header) for page, header in headers if re.search(r"\|\s*\|", header)] == []
-
-
-def top_level_pages() -> set[str]:
-    """Returns the pages in docs/, except the decision records, which have their own index."""
-    pages = {path.relative_to(DOCS).as_posix() for path in DOCS.rglob("*.md")}
-    return {page for page in pages if not page.startswith("decisions/")} | {"decisions/README.md"}
-
-
-def nav_pages(section: list[dict[str, Any]]) -> Iterator[str]:
-    for entry in section:
-        (target,) = entry.values()
-        if isinstance(target, list):
-            yield from nav_pages(target)
-        else:
-            yield target
 
 
 def linked_from(page: Path) -> set[str]:

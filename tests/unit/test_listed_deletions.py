@@ -1,4 +1,4 @@
-"""Tests that the check of docs/design/deletion.md covers roles, playbooks and plugins."""
+"""Tests that the check of docs/internals/design/deletion.md covers roles, playbooks and plugins."""
 
 from pathlib import Path
 

@@ -1,8 +1,8 @@
 """Builds Prometheus metrics and renders them in the text exposition format.
 
 Pure functions in `manager/metrics.py` and `worker/metrics/node_metrics.py` define the metrics.
-Names start with `warren_`, times are in seconds, and sizes are in bytes. docs/metrics.md lists them
-all.
+Names start with `warren_`, times are in seconds, and sizes are in bytes. docs/monitor/metrics.md
+lists them all.
 
 prometheus_client is imported at the first scrape. It loads an HTTP server and client, and a daemon
 that is never scraped does not need their memory.

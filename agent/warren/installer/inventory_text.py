@@ -19,7 +19,8 @@ HOSTS_HEADER = """\
 """
 VARIABLES_HEADER = """\
 ---
-# The settings of the cluster. Warren's docs/roles.md lists all variables and their defaults.
+# The settings of the cluster. Warren's docs/reference/roles.md lists all variables and their
+# defaults.
 
 # Some Compose files need more access to a node. Allow only what yours need.
 # warren_bind_paths: [/srv]

@@ -2,8 +2,9 @@
 
 A new field needs only `Annotated[int, Range(-1000, 1000), FieldDoc("…", since="0.3.0")]`. The flags
 of `warren service create` are derived from it at run time (`cli/options/field_options.py`).
-`tools/generate` derives the wire schema, the module's options and the row in docs/services.md.
-Older fields are documented by hand, and `tests/unit/plugins/test_service_options.py` checks them.
+`tools/generate` derives the wire schema, the module's options and the row in
+docs/deploy/services.md. Older fields are documented by hand, and
+`tests/unit/plugins/test_service_options.py` checks them.
 """
 
 import types

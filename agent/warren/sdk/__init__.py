@@ -1,4 +1,4 @@
-"""Builds controllers and custom schedulers in Python. See docs/sdk.md.
+"""Builds controllers and custom schedulers in Python. See docs/extend/sdk.md.
 
 The names in `__all__` are stable, and the modules of this package are private. The signatures use
 only these names and the standard library, so that Warren's own types remain free to change. The

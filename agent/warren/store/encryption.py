@@ -6,7 +6,8 @@
     digest    HMAC-SHA256 with the hash key, over the name and value
 
 All keys are 256 random bits. Data that was altered or swapped fails to decrypt, with a one-line
-error that names the version and never its content. See docs/design/secrets.md for the design.
+error that names the version and never its content. See docs/internals/design/secrets.md for the
+design.
 """
 
 import hashlib

@@ -148,7 +148,7 @@ def _privileges(value: Any, path: str, scope: StackScope) -> dict[str, Any]:
     elif seccomp == "custom":
         text = (
             "the custom seccomp profile is not imported: recreate it (see "
-            "docs/container-security.md)"
+            "docs/security/container-security.md)"
         )
         scope.require_decision(f"{path}.security_opt", text)
     if nested(value, "AppArmor").get("Mode") == "disabled":

@@ -31,7 +31,7 @@ checkout. They log in to the hosts as root. Stop at the first command that fails
 
 ```
 checkout=~/warren
-inventory=$checkout/inventory/mine      # a directory with your group_vars: see docs/bootstrap.md
+inventory=$checkout/inventory/mine      # with your group_vars: see docs/install/cluster.md
 ```
 """
 _CLEANUP = """\
@@ -200,7 +200,7 @@ def _host_names(steps: Sequence[Step]) -> Iterator[str]:
         yield "that joins Warren becomes an edge node, which serves routes on these ports. A name"
         yield "must point at the Swarm's hosts until its step, and at Warren's hosts after it, so"
         yield "move stacks that share a name one right after the other. For HTTPS, set"
-        yield "`warren_acme_email` before the first step (docs/https.md).\n"
+        yield "`warren_acme_email` before the first step (docs/networking/https.md).\n"
         yield markdown.table(("host name", "stack", "step"), rows)
 
 

@@ -223,7 +223,9 @@ class _StackConverter:
                 _remove_config(found, short)
             if stored.templating:
                 text = f"{short} contains Swarm placeholders. Replace them with Warren's, and set"
-                self._require_decision(users, f"{text} template: true here (see docs/secrets.md)")
+                self._require_decision(
+                    users, f"{text} template: true here (see docs/deploy/secrets.md)"
+                )
         return kept
 
     def _require_decision(self, users: Iterable[str], text: str) -> None:

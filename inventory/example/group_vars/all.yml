@@ -1,5 +1,5 @@
 ---
-# Cluster-wide variables. See docs/roles.md for all variables and their defaults.
+# Cluster-wide variables. See docs/reference/roles.md for all variables and their defaults.
 warren_cluster_name: example
 
 # Install from an offline bundle built by `ansible-playbook bundle.yml`. Without a bundle, hosts install from

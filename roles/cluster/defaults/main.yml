@@ -40,7 +40,7 @@ warren_cluster_default_access: open
 warren_gateway_port: 0
 # The networks of proxies in front of the ingress nodes. Their X-Forwarded headers are trusted.
 warren_trusted_proxies: []
-# Ingress settings for all routes, such as {access_log: true}. See docs/ingress.md.
+# Ingress settings for all routes, such as {access_log: true}. See docs/networking/ingress.md.
 warren_ingress_settings: {}
 # The email address of the ACME account for route certificates. By setting it, you accept the CA's terms of
 # service. If empty, no certificates are ordered.

@@ -55,7 +55,7 @@ def _record(options: argparse.Namespace, sizes: Sequence[int]) -> list[StepResul
     else:
         record = replace(report.read(), machine=machine, results=results)
     report.write(record)
-    print(f"\n{report.main_table(record)}\n\nThe results are in docs/{report.PAGE}.")
+    print(f"\n{report.main_table(record)}\n\nThe results are in docs/operate/{report.PAGE}.")
     return results
 
 

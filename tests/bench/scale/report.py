@@ -1,6 +1,6 @@
-"""Stores results in docs/large-clusters.json, and renders the tables and the plot from that file.
+"""Stores results in docs/operate/large-clusters.json, and renders the tables and the plot.
 
-python -m tests.bench.scale.report    regenerate docs/large-clusters.md and its plot
+python -m tests.bench.scale.report    regenerate docs/operate/large-clusters.md and its plot
 """
 
 import json
@@ -16,6 +16,7 @@ from tests.bench.scale import plot
 from tests.bench.scale.results import CROWDED_SUFFIX, StepResult
 
 FILE, PAGE, PLOT = "large-clusters.json", "large-clusters.md", "large-clusters.svg"
+DIRECTORY = figures.DOCS / "operate"
 TARGET_NODES = 1000
 
 Results = Sequence[StepResult]
@@ -139,16 +140,16 @@ _COMMON_COLUMNS = {
 _EXPECTED_ZERO = ("nodes_down", "tasks_lost", "long_holds")
 
 
-def read(docs: Path = figures.DOCS) -> Record:
+def read(docs: Path = DIRECTORY) -> Record:
     return _from_json(json.loads((docs / FILE).read_text(encoding="utf-8")))
 
 
-def write(record: Record, docs: Path = figures.DOCS) -> None:
+def write(record: Record, docs: Path = DIRECTORY) -> None:
     for name, text in _files(record, docs).items():
         (docs / name).write_text(text, encoding="utf-8")
 
 
-def outdated_files(docs: Path = figures.DOCS) -> list[str]:
+def outdated_files(docs: Path = DIRECTORY) -> list[str]:
     return [
         name
         for name, text in _files(read(docs), docs).items()

@@ -96,7 +96,7 @@ async def test_a_path_with_proxies(name, version, haproxies, monkeypatch, tmp_pa
 
 
 def test_the_guide_lists_exactly_the_differences() -> None:
-    guide = (ROOT / "docs/service-mesh.md").read_text()
+    guide = (ROOT / "docs/networking/service-mesh.md").read_text()
     section = guide.partition("## What applications can notice")[2].partition("\n## ")[0]
     titles = set(re.findall(r"^\| (.+?) \|", section, re.MULTILINE))
 

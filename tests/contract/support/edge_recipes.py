@@ -1,4 +1,4 @@
-"""Serves declarations, such as the recipes of docs/ingress-recipes.md, with a real HAProxy.
+"""Serves declarations, such as those of docs/networking/ingress-recipes.md, with a real HAProxy.
 
 A declaration takes the path that it takes in a cluster: the manifest parser, the checks of an
 apply, the edge table, and the worker's parsing of secrets.
@@ -21,7 +21,7 @@ from tests.contract import ROOT
 from tests.contract.support.edge_certificates import Authority
 from tests.contract.support.edge_network import FIRST, SECOND, VIP, a_service
 
-RECIPES = ROOT / "docs/ingress-recipes.md"
+RECIPES = ROOT / "docs/networking/ingress-recipes.md"
 SECOND_VIP = "10.92.0.2"
 AUTHORITY = Authority()
 

@@ -1,4 +1,6 @@
-"""Tests the example in docs/health.md on a real runtime: healthy, unhealthy, then restarted."""
+"""Tests the example in docs/deploy/health-checks.md on a real runtime: healthy, unhealthy, then
+restarted.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable
@@ -35,7 +37,7 @@ _SOON = timedelta(seconds=10)
 
 def the_example() -> tuple[Task, ServiceTraffic]:
     """Returns the documented service, changed to run a server from the test image."""
-    (manifest,) = services_in("health.md")
+    (manifest,) = services_in("deploy/health-checks.md")
     spec, _ = parse_service({**manifest, "image": BUSYBOX, "command": ["sh", "-c", _SERVER]})
     health_specs.check(spec)
     now = datetime.now(UTC)

@@ -1,7 +1,7 @@
 """Runs a chaos test, and exits with code 1 if a check fails.
 
 make chaos MINUTES=5      inject faults for five minutes, on a new fleet
-make chaos PLAN=counted   inject the fault counts in docs/testing.md; about 25 minutes
+make chaos PLAN=counted   inject the fault counts in docs/internals/testing.md; about 25 minutes
 make chaos STORE=etcd     keep the log in etcd; adds faults in etcd, and moves between the engines
 make calm MINUTES=60      expect no elections with busy CPUs and no faults
 tools/chaos.py --reuse NAME …    use and keep an existing fleet with a cluster

@@ -23,7 +23,7 @@ BENCHMARK_ROWS = {
     plan.Kind.FOLLOWER_DISK_FULL: "a follower's disk full",
     plan.Kind.ALL_KILLED: "all managers killed",
 }
-"""The name of each fault's row in docs/benchmark.json."""
+"""The name of each fault's row in docs/reference/benchmarks.json."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -31,7 +31,9 @@ RETAINED_MAX = {
     "audit files": 100,
     "MiB in the largest task log": 10,
 }
-"""The limits of docs/design/log.md, docs/audit.md and docs/log-shipping.md."""
+"""The limits of docs/internals/design/log.md, docs/security/audit.md and
+docs/monitor/log-shipping.md.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,4 +1,4 @@
-"""Runs the examples of docs/compose-proxies.md on real hosts, all of which are edge nodes."""
+"""Runs the examples of docs/deploy/compose-proxies.md on real hosts that are all edge nodes."""
 
 import contextlib
 import socket
@@ -23,7 +23,7 @@ WITH_TLS_PORT = "busybox nc -ll -p 8443 -e busybox head -c 1 & exec busybox sh /
 
 @pytest.fixture
 def files(client, tmp_path):
-    shop, _, site = map(yaml.safe_load, blocks_in("compose-proxies.md"))
+    shop, _, site = map(yaml.safe_load, blocks_in("deploy/compose-proxies.md"))
     site["services"]["web"]["entrypoint"] = ["/bin/busybox", "sh", "-c", WITH_TLS_PORT]
     shop["services"]["web"]["x-warren"] = {"allow_from": ["site-web"]}  # Edge nodes still connect.
     found = []

@@ -1,4 +1,4 @@
-"""The options of docs/ingress-recipes.md on real hosts, set with the CLI and `warren_apply`.
+"""The options of docs/networking/ingress-recipes.md on hosts, set with the CLI and `warren_apply`.
 
 The contract tests cover their details. These add what only hosts have: the sandbox of the unit, the
 packaged scripts, virtual addresses, secrets from managers, and the journal.

@@ -1,4 +1,6 @@
-"""Runs the commands of docs/custom-resources.md, and watches a kind across a change of leader."""
+"""Runs the commands of docs/extend/custom-resources.md, and watches a kind across a change of
+leader.
+"""
 
 import json
 import re
@@ -16,7 +18,7 @@ from tests.harness.commands import run
 from tests.harness.shared import on_host
 from tests.harness.waiting import wait_until
 
-PAGE = (ROOT / "docs/custom-resources.md").read_text()
+PAGE = (ROOT / "docs/extend/custom-resources.md").read_text()
 KIND = "database"
 
 

@@ -261,7 +261,7 @@ def assert_other_traffic_is_blocked() -> None:
 def test_unmanaged_firewalls_are_refused_with_the_documented_commands(hosts: Path) -> None:
     documented = re.findall(
         r"^((?:ufw|firewall-cmd|iptables) (?!blocks).*?)(?: +#.*)?$",
-        (ROOT / "docs/firewalls.md").read_text().partition("## Add the rules yourself")[0],
+        (ROOT / "docs/install/firewalls.md").read_text().partition("## Add the rules yourself")[0],
         re.MULTILINE,
     )
 

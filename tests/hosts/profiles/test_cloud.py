@@ -42,7 +42,7 @@ def test_three_commands_serve_an_application_over_https(servers: Servers) -> Non
 
 
 def test_a_second_host_joins_over_the_private_network(servers: Servers) -> None:
-    _, extend = newcomer.commands(documented.DOCS / "quickstart.md", "Add hosts")
+    _, extend = newcomer.commands(documented.DOCS / "start/quickstart.md", "Add hosts")
 
     servers.run_as_login(extend)
 

@@ -76,7 +76,7 @@ class Newcomer:
 
 @contextmanager
 def of(hosts: Cluster, home: Path) -> Iterator[Newcomer]:
-    """Provides a user who has the application of docs/quickstart.md, and access to the hosts."""
+    """Provides a user with the application of docs/start/quickstart.md and access to the hosts."""
     fleet = fleets.existing(hosts.name)
     user = Newcomer(home)
     _set_up(home, fleet)
@@ -128,7 +128,7 @@ def _set_up(home: Path, fleet: Fleet) -> None:
         f'runroot = "{home}/run"\n',
         "shop/Dockerfile": "FROM scratch\nCOPY busybox index.html /\n"
         'CMD ["/busybox", "httpd", "-f", "-p", "8080"]\n',
-        "shop/compose.yaml": documented.blocks_in("quickstart.md")[0],
+        "shop/compose.yaml": documented.blocks_in("start/quickstart.md")[0],
         "shop/index.html": "Hello from the shop\n",
     }
     for name, text in files.items():

@@ -1,4 +1,4 @@
-"""Runs the README's three commands word for word, and then the rest of docs/quickstart.md.
+"""Runs the README's three commands word for word, and then the rest of docs/start/quickstart.md.
 
 The hosts are foreign ones, because they need no package mirror and therefore no bundle. The tests
 share one fleet and run in order.
@@ -87,7 +87,7 @@ def test_a_further_host_extends_the_cluster_and_edits_stay(user: Newcomer, hosts
     edit = "      warren_node_labels: {rack: a}  # mine\n"
     edited = path.read_text().replace("      ansible_user", f"{edit}      ansible_user")
     path.write_text(edited)
-    preview, extend = commands(documented.DOCS / "quickstart.md", "Add hosts")
+    preview, extend = commands(documented.DOCS / "start/quickstart.md", "Add hosts")
 
     assert "+    second:" in user.run(f"{preview} -K", {"sudo password: ": "{{ x\n"})
     assert path.read_text() == edited

@@ -1,4 +1,4 @@
-"""Follows the procedure of docs/backup.md with an application that has volumes and a pushed image.
+"""Follows docs/operate/backup.md with an application that has volumes and a pushed image.
 
 m1 has the system runtime, and w1 the portable one. The tests share the hosts and run in order. They
 run the commands that the playbooks print, in a directory of the user's and with relative paths.

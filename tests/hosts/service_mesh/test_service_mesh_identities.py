@@ -1,4 +1,6 @@
-"""Runs the example in docs/identities.md through renewals, a new CA, restarts and a reboot."""
+"""Runs the example in docs/security/identities.md through renewals, a new CA, restarts and a
+reboot.
+"""
 
 import re
 
@@ -20,9 +22,9 @@ FILES = "/run/warren/identity"
 
 @pytest.fixture(scope="module", autouse=True)
 def example():
-    server, orders = documented.services_in("identities.md")
+    server, orders = documented.services_in("security/identities.md")
     (rules,) = re.findall(
-        r"```text\n(.*?)```", (documented.DOCS / "identities.md").read_text(), re.S
+        r"```text\n(.*?)```", (documented.DOCS / "security/identities.md").read_text(), re.S
     )
     server |= identities.like_official_postgres() | {"placement": on_node("w1")}
     orders |= identities.a_postgres_client() | {"placement": on_node("w2")}

@@ -19,7 +19,11 @@ URL = "http://seen-api:8080"
 
 def documented_services() -> list[dict[str, Any]]:
     """Returns the guide's example. `web` gets the HAProxy of Debian 12, and `api` that of 13."""
-    text = re.sub(r"\b(web|api|db)\b", r"seen-\1", documented.blocks_in("service-traffic.md")[0])
+    text = re.sub(
+        r"\b(web|api|db)\b",
+        r"seen-\1",
+        documented.blocks_in("networking/traffic-between-services.md")[0],
+    )
     web, api, db = yaml.safe_load(text)["services"]
     return [
         service_mesh.a_caller(web["name"], placement=service_mesh.on_node("w2")) | _keys(web),

@@ -27,7 +27,7 @@ MOUNT_TMPFS = 'mount -t tmpfs tmpfs "$WARREN_VOLUME_DIRECTORY"'
 
 def documented_driver() -> str:
     """Returns the example driver of the guide."""
-    page = (ROOT / "docs/volume-drivers.md").read_text()
+    page = (ROOT / "docs/extend/volume-drivers.md").read_text()
     (script,) = re.findall(r"^```sh\n(#!/bin/sh\n.*?)^```", page, re.MULTILINE | re.DOTALL)
     return str(script)
 

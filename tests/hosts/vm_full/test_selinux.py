@@ -1,6 +1,6 @@
 """A worker boots with SELinux enforcing, and has the portable runtime, as a Red Hat host does.
 
-The policy is Debian's. docs/systems.md says how that limits the results.
+The policy is Debian's. docs/install/operating-systems.md says how that limits the results.
 """
 
 import shutil

@@ -56,7 +56,7 @@ def test_large_content_is_deployed_and_rolled_back_and_written_data_is_kept(
 
 
 def test_jobs_run_and_a_watcher_is_left_out(client: Client, compose: Compose) -> None:
-    blocks = map(yaml.safe_load, documented.blocks_in("compose.md"))
+    blocks = map(yaml.safe_load, documented.blocks_in("deploy/compose.md"))
     file: dict[str, Any] = next(each for each in blocks if "jobs" in each)
     shell = {"image": IMAGE, "entrypoint": ["/bin/busybox", "sh", "-c"]}
     file["jobs"]["clean"] |= {**shell, "command": ["echo cleaned >> /data/log"]}

@@ -75,7 +75,7 @@ def test_a_service_shares_only_the_namespaces_that_it_asks_for(
 def test_the_documented_services_start_after_their_vpn(
     client: Client, compose: Compose, addresses: dict[str, str]
 ) -> None:
-    file = yaml.safe_load(documented.blocks_in("sidecars.md")[-1])
+    file = yaml.safe_load(documented.blocks_in("tasks/sidecars.md")[-1])
     tunnel = "busybox ip address | busybox grep -q 192.0.2.9"
     scripts = {
         "vpn": "busybox sleep 2; echo '# vpn' >> /etc/resolv.conf; "

@@ -1,4 +1,6 @@
-"""Tests that the drain in docs/moving-volumes.md moves a slot's volume of a stateful service."""
+"""Tests that the drain in docs/storage/moving-volumes.md moves a slot's volume of a stateful
+service.
+"""
 
 import subprocess
 from collections.abc import Callable, Iterator
@@ -47,7 +49,7 @@ def test_a_drain_moves_one_slot_with_its_data_and_leaves_the_others_running(
     tmp_path: Path,
 ) -> None:
     drained = before[2][1]
-    task = documented.tasks_in("moving-volumes.md")[1]
+    task = documented.tasks_in("storage/moving-volumes.md")[1]
     task["warren.core.warren_node"] |= {"name": drained, "wait_timeout": 120}
     play = tmp_path / "drain.yml"
     play.write_text(

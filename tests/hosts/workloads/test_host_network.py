@@ -76,7 +76,7 @@ def fetch(client: Client, task: str, url: str) -> str:
 def test_the_documented_service_runs_in_the_network_of_its_nodes(
     client: Client, addresses: dict[str, str]
 ) -> None:
-    exporter = documented.services_in("host-networking.md")[1]
+    exporter = documented.services_in("networking/host-networking.md")[1]
     exporter |= {"image": IMAGE, "env": {"PORT": "9100"}, "update": {"monitor": "1s"}}
     exporter["placement"] = {"constraints": ["node.name in w1, w2"]}
     exporter["routes"] = [{"host": "exporter.example", "tls": "off"}]

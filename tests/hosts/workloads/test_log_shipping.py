@@ -1,4 +1,4 @@
-"""Runs the rsyslog recipe of docs/log-shipping.md on Debian 13 (w1) and 12 (w2)."""
+"""Runs the rsyslog recipe of docs/monitor/log-shipping.md on Debian 13 (w1) and 12 (w2)."""
 
 import json
 import shlex

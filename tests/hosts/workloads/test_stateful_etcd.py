@@ -1,4 +1,4 @@
-"""Tests that the etcd of docs/stateful.md loses no acknowledged write, whatever its nodes do.
+"""Tests that the etcd of docs/storage/stateful-services.md loses no acknowledged write.
 
 The tests run in order on one etcd cluster, to which a client writes throughout. After each
 disruption, every member must have every key that etcd has acknowledged.

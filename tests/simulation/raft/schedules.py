@@ -2,7 +2,7 @@
 
 Each schedule returns what it observed, which shows damage with unmodified pysyncobj and none with
 Warren's engine. `unmodified/test_losses.py` and `unmodified/test_stops.py` assert the results. The
-S and L numbers refer to docs/design/log-tests.md.
+S and L numbers refer to docs/internals/design/log-tests.md.
 """
 
 import hashlib

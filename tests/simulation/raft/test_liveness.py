@@ -1,6 +1,6 @@
 """Tests a schedule for each defect of pysyncobj that stops or slows a cluster.
 
-The L numbers refer to docs/design/log-tests.md.
+The L numbers refer to docs/internals/design/log-tests.md.
 """
 
 import pytest

@@ -1,8 +1,8 @@
 """Tests a schedule for each defect of pysyncobj that loses data.
 
-The S numbers refer to docs/design/log-tests.md. A schedule ends with `settle`, which heals all
-faults and requires progress, convergence, equal histories, and every acknowledged operation exactly
-once.
+The S numbers refer to docs/internals/design/log-tests.md. A schedule ends with `settle`, which
+heals all faults and requires progress, convergence, equal histories, and every acknowledged
+operation exactly once.
 """
 
 import random

@@ -1,4 +1,4 @@
-"""Runs the examples of docs/python-api.md against the in-memory manager."""
+"""Runs the examples of docs/reference/python-api.md against the in-memory manager."""
 
 import ast
 import re
@@ -15,7 +15,7 @@ from warren.model.services import ServiceSpec
 from tests.harness.in_memory.manager import InMemoryManager
 
 ROOT = Path(__file__).resolve().parents[3]
-PAGE = ROOT / "docs/python-api.md"
+PAGE = ROOT / "docs/reference/python-api.md"
 BLOCKS = re.findall(r"^```python\n(.*?)^```", PAGE.read_text(), re.MULTILINE | re.DOTALL)
 
 

@@ -166,7 +166,7 @@ def test_a_waiting_declaration_delays_neither_writes_nor_replacements(
 
 
 def test_the_documented_exchange_is_that_of_the_example() -> None:
-    page = (documented.DOCS / "admission.md").read_text()
+    page = (documented.DOCS / "extend/admission.md").read_text()
     request, response = (json.loads(part.split("```")[0]) for part in page.split("```json")[1:])
     changes = tuple(WebhookChange(**each) for each in request["changes"])
     sent = webhooks.encode_request(
@@ -180,5 +180,5 @@ def test_the_documented_exchange_is_that_of_the_example() -> None:
     assert webhooks.verdict_of(call, WebhookResponse(body=json.dumps(answered).encode())).denials
     example = yaml.safe_load((EXAMPLE / "webhook.yml").read_text())["admission_policies"]
     assert {"admission_policies": example} in map(
-        yaml.safe_load, documented.blocks_in("admission.md")
+        yaml.safe_load, documented.blocks_in("extend/admission.md")
     )

@@ -17,9 +17,21 @@ _CONTENT = b'{"defaultAction": "SCMP_ACT_ALLOW"}'
 @pytest.mark.parametrize(
     "page",
     [
-        *("health.md", "jobs.md", "placement.md", "registries.md", "rollouts.md", "secrets.md"),
-        "container-security.md",
-        *("ingress.md", "ingress-recipes.md", "services.md", "volumes.md"),
+        *(
+            "deploy/health-checks.md",
+            "deploy/jobs.md",
+            "tasks/placement.md",
+            "images/registries.md",
+            "deploy/rollouts.md",
+            "deploy/secrets.md",
+        ),
+        "security/container-security.md",
+        *(
+            "networking/ingress.md",
+            "networking/ingress-recipes.md",
+            "deploy/services.md",
+            "storage/volumes.md",
+        ),
     ],
 )
 def test_the_services_in_the_docs_are_valid(page: str) -> None:

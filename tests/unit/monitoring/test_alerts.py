@@ -300,7 +300,9 @@ def test_alerts_fire_when_they_should_and_not_before(tmp_path: Path) -> None:
 
 def test_every_alert_has_a_test_case_and_is_documented() -> None:
     names = [rule["alert"] for rule in RULES]
-    told = re.findall(r"^\| `(Warren\w+)`", (ROOT / "docs/metrics.md").read_text(), re.MULTILINE)
+    told = re.findall(
+        r"^\| `(Warren\w+)`", (ROOT / "docs/monitor/metrics.md").read_text(), re.MULTILINE
+    )
 
     assert names == [case[0] for case in CASES]
     assert names == told

@@ -22,7 +22,7 @@ from ansible_collections.warren.core.plugins.module_utils import (
 )
 from ansible_collections.warren.core.plugins.modules import warren_preflight
 
-TROUBLESHOOTING = Path(__file__).resolve().parents[3] / "docs/troubleshooting.md"
+TROUBLESHOOTING = Path(__file__).resolve().parents[3] / "docs/monitor/troubleshooting.md"
 HOST = {
     "name": "Rocky Linux 9.5",
     "architecture": "arm64",

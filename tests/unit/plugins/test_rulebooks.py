@@ -22,6 +22,6 @@ def test_conditions_use_existing_event_kinds(path: Path) -> None:
 
 
 def test_the_page_for_rulebooks_names_every_kind() -> None:
-    page = (ROOT / "docs/event-driven.md").read_text().partition("## Kinds of events\n")[2]
+    page = (ROOT / "docs/extend/event-driven.md").read_text().partition("## Kinds of events\n")[2]
 
     assert sorted(re.findall(r"`(\w+)`", page)) == sorted(kind.value for kind in EventKind)

@@ -22,7 +22,7 @@ from warren.model.field_docs import bare_type, described
 from warren.model.services import ServiceSpec, TaskTemplate
 from warren.state import versions
 
-_DOCS = Path(__file__).parents[3] / "docs/services.md"
+_DOCS = Path(__file__).parents[3] / "docs/deploy/services.md"
 _FRAGMENTS = "ansible_collections.warren.core.plugins.doc_fragments"
 NOT_TAKEN = "registry_auth"
 """The field that is no longer accepted. Versions before `registry_secret` stored it."""
@@ -132,7 +132,7 @@ def _missing_rows() -> Iterator[str]:
     inside = {f"{name}.{each.name}" for name, inner in objects.items() for each in inner}
     for path in sorted(_names() | inside):
         if not re.search(rf"`{re.escape(path)}[`.]", keys):
-            yield f"{path}: no row in the table of docs/services.md"
+            yield f"{path}: no row in the table of docs/deploy/services.md"
 
 
 def _names() -> set[str]:

@@ -79,14 +79,14 @@ def test_a_header_lists_warren_context_if_the_playbook_reads_it(path: Path) -> N
 def test_the_reference_puts_defaults_in_their_own_column(tmp_path: Path) -> None:
     path = tmp_path / "run_it.yml"
     path.write_text(
-        "---\n# Runs it. See docs/jobs.md.\n#\n# Variables:\n"
+        "---\n# Runs it. See docs/deploy/jobs.md.\n#\n# Variables:\n"
         "#   run_timeout  seconds to wait for run_key\n#                (default: 5)\n"
     )
 
     page = playbook_reference.render([path])
 
     assert page.partition("## run-it.yml\n\n")[2].splitlines() == [
-        "Runs it. See [jobs.md](jobs.md).",
+        "Runs it. See [deploy/jobs.md](../deploy/jobs.md).",
         "",
         "| Variable | Default | Description |",
         "|---|---|---|",

@@ -104,7 +104,7 @@ def tidy(value: Any) -> Any:
 
 @pytest.mark.parametrize("role", NAMES)
 def test_every_variable_is_in_the_documentation(role: str) -> None:
-    text = (ROLES.parent / "docs/roles.md").read_text()
+    text = (ROLES.parent / "docs/reference/roles.md").read_text()
 
     assert [name for name in described(role) if f"`{name}`" not in text] == []
 

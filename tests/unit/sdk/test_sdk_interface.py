@@ -1,4 +1,4 @@
-"""Pins the SDK's public interface, and runs the examples of docs/sdk.md.
+"""Pins the SDK's public interface, and runs the examples of docs/extend/sdk.md.
 
 Users rely on `INTERFACE`. A release may add names, and parameters or fields that have a default.
 Any other change to it breaks their programs.
@@ -70,7 +70,7 @@ run
   *context: str = ''
   *stop: threading.Event | None = None
 """
-BLOCKS = re.findall(r"^```python\n(.*?)^```", (DOCS / "sdk.md").read_text(), re.M | re.S)
+BLOCKS = re.findall(r"^```python\n(.*?)^```", (DOCS / "extend/sdk.md").read_text(), re.M | re.S)
 
 
 def interface() -> str:
@@ -93,7 +93,7 @@ def test_the_names_and_signatures_are_stable() -> None:
 
 
 def test_the_page_names_every_name_parameter_and_field() -> None:
-    page = (DOCS / "sdk.md").read_text()
+    page = (DOCS / "extend/sdk.md").read_text()
     names = re.findall(r"^[ *.]*(\w+)", INTERFACE.strip(), re.M)
 
     assert [name for name in names if not re.search(rf"[`.(]{name}\b", page)] == []
@@ -127,7 +127,7 @@ def test_the_documented_controller_is_the_example() -> None:
 def test_the_documented_unit_tests_pass() -> None:
     variables: dict[str, Any] = {"__name__": "documented"}
     for block in BLOCKS:
-        exec(compile(block, "sdk.md", "exec"), variables)
+        exec(compile(block, "extend/sdk.md", "exec"), variables)
     tests = [value for name, value in variables.items() if name.startswith("test_")]
 
     assert [test() for test in tests] == [None, None]

@@ -96,7 +96,7 @@ def _security_options(value: Any, path: str, service: ComposeService) -> Manifes
         elif (name, setting) == ("seccomp", "unconfined"):
             found["seccomp"] = "unconfined"
         elif name == "seccomp":
-            text = "use a profile without them, as described in docs/container-security.md"
+            text = "use a profile without them, as described in docs/security/container-security.md"
             service.diagnostics.rejected(
                 where, f"Docker's seccomp profiles use conditions, which are not supported: {text}"
             )

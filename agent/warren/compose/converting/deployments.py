@@ -112,7 +112,7 @@ def _deploy(value: Any, path: str, service: ComposeService) -> Manifest:
 def _mode(value: Any, path: str, service: ComposeService) -> Manifest:
     if str(value).endswith("-job"):
         text = "becomes a service whose tasks run to completion; for repeated runs, define a job"
-        service.diagnostics.converted(path, f"{value} {text} (docs/jobs.md)")
+        service.diagnostics.converted(path, f"{value} {text} (docs/deploy/jobs.md)")
     return {"mode": "global"} if value in ("global", "global-job") else {}
 
 

@@ -16,7 +16,7 @@ _KINDS = {"gpu": GPU_KIND, "nvidia": GPU_KIND, "amd": "amd.com/gpu"}
 """The CDI kind of each device driver, and of each generic resource without its suffix `-gpu`."""
 _GPU_CAPABILITIES = {"gpu", "compute", "utility", "graphics", "video", "display", "compat32"}
 _NVIDIA = "nvidia"
-_ADVICE = "set resources.reservations.devices in x-warren instead (docs/gpus.md)"
+_ADVICE = "set resources.reservations.devices in x-warren instead (docs/tasks/gpus.md)"
 
 _Request = tuple[str, str, int | None]
 """The path of a request, its CDI kind, and its count, which is None for all devices."""
@@ -31,7 +31,7 @@ def convert(service: ComposeService) -> Manifest:
         if kind not in counts:
             text = (
                 "reserves devices that no other task can use, on nodes whose inventory has "
-                f"warren_allow_devices: [{kind}] (docs/gpus.md)"
+                f"warren_allow_devices: [{kind}] (docs/tasks/gpus.md)"
             )
             service.diagnostics.converted(path, text)
         before = counts.get(kind, 0)

@@ -149,7 +149,7 @@ def _refusal(key: str, use: SocketUse, detail: str, *, from_swarm: bool) -> str:
         case SocketUse.CONTROLS:
             return f"{detail} controls Docker, and {_NO_DOCKER}: keep it on a Docker host"
         case SocketUse.ROUTES:
-            text = "replace it with routes (docs/compose-proxies.md)"
+            text = "replace it with routes (docs/deploy/compose-proxies.md)"
             return f"{key} finds its backends through Docker, and {_NO_DOCKER}: {text}"
         case SocketUse.WATCHES if from_swarm:
             return f"{_NO_DOCKER}, and {key} only watches it, so leave it out: {detail}"

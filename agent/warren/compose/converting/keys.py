@@ -1,7 +1,7 @@
 """Defines how Warren supports each Compose key: of a service, of `deploy`, and at the top level.
 
 The converter is driven by these tables, and `tools/compose_keys.py` renders them into
-docs/compose.md.
+docs/deploy/compose.md.
 """
 
 from collections.abc import Mapping
@@ -59,7 +59,9 @@ SERVICE: Mapping[str, KeySupport] = {
     "annotations": _converted("`labels`"),
     "attach": _ignored("warren compose logs shows all services"),
     "blkio_config": _ignored("Warren does not limit disk I/O"),
-    "build": _converted("`build`; see [Building images](building-images.md#compose-files)"),
+    "build": _converted(
+        "`build`; see [Building images](../images/building-images.md#compose-files)"
+    ),
     "cap_add": _converted("`security.capabilities.add`"),
     "cap_drop": _direct("security.capabilities.drop"),
     "cgroup": _converted("`host` is accepted with `privileged`, which implies it", "private"),
@@ -113,7 +115,8 @@ SERVICE: Mapping[str, KeySupport] = {
     "labels": _converted("`labels`; a proxy's labels also become [routes](compose-proxies.md)"),
     "links": _converted("an entry in the other service's `aliases`"),
     "logging": _ignored(
-        "logs stay on the node for warren compose logs; to ship them, see docs/log-shipping.md"
+        "logs stay on the node for warren compose logs; to ship them, see "
+        "docs/monitor/log-shipping.md"
     ),
     "mac_address": _rejected("Warren assigns task addresses: remove this key"),
     "mem_limit": _converted("`resources.limits.memory`"),
@@ -124,8 +127,9 @@ SERVICE: Mapping[str, KeySupport] = {
         "Warren does not run models: run the model as a service, and pass its name in environment"
     ),
     "network_mode": _converted(
-        "`host` becomes [`network_mode: host`](host-networking.md), and `service:NAME` or "
-        "`container:NAME` a [sidecar](sidecars.md#compose); `none` is rejected"
+        "`host` becomes [`network_mode: host`](../networking/host-networking.md), and "
+        "`service:NAME` or `container:NAME` a [sidecar](../tasks/sidecars.md#compose); `none` is "
+        "rejected"
     ),
     "networks": _converted(
         "`aliases` and `allow_from`: a service accepts traffic from those that share a network "

@@ -66,13 +66,13 @@ _WATCHES = {
         r"watchtower|ouroboros|diun|whats-up-docker|wud|shepherd|gantry|dockcheck|cup|tugtainer"
     ),
     "Warren restarts unhealthy tasks itself": r"(docker-)?autoheal|deunhealth",
-    "use warren logs, or ship the logs as in docs/log-shipping.md": (
+    "use warren logs, or ship the logs as in docs/monitor/log-shipping.md": (
         r"dozzle|logspout.*|promtail|filebeat(-oss)?|(timberio|vectordotdev)/vector|loggifly"
     ),
     "use warren top, or Warren's metrics": (
         r"cadvisor.*|ctop|docker[-_]?(stats|state)?[-_]exporter|dockersamples/visualizer"
     ),
-    "its commands no longer run: define them as jobs (docs/jobs.md)": (
+    "its commands no longer run: define them as jobs (docs/deploy/jobs.md)": (
         r"ofelia|chadburn|deck-chores|swarm-cronjob|docker-crontab"
     ),
     "Warren removes unused images itself": r"docker-gc(-cron)?|docuum|docker-(image-)?cleanup",

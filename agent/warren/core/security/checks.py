@@ -1,7 +1,7 @@
 """The table of security checks, and the types of their results.
 
 Baselines refer to checks by ID, so an ID is never reused, and the `object` and `item` of a finding
-never contain a value that changes in a rollout. docs/security-check.md has the same table.
+never contain a value that changes in a rollout. docs/security/security-check.md has the same table.
 """
 
 from collections.abc import Mapping

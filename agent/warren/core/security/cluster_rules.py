@@ -138,7 +138,10 @@ def _node(node: Node, now: datetime) -> Iterator[Finding]:
             yield Finding("RUN-07", subject, f"allows {path}", fix, path)
     if host.host_runtime.is_outdated(now):
         message = f"its packages are from {host.host_runtime.updated:%Y-%m-%d}"
-        fix = "Run bundle.yml and upgrade.yml; see Install security updates in docs/systems.md."
+        fix = (
+            "Run bundle.yml and upgrade.yml; see Install security updates in "
+            "docs/install/operating-systems.md."
+        )
         yield Finding("RUN-09", subject, message, fix)
     if host.allows.privileged:  # This implies the permissions below.
         fix = "Set `warren_allow_privileged: false`, and run site.yml."
@@ -161,7 +164,7 @@ def _protection(nodes: tuple[Node, ...], *, in_cluster: bool) -> Iterator[Findin
     if not in_cluster and ProtectionMode.CLUSTER in modes:
         fix = (
             "Set `warren_cluster_protect_nodes: true`, and run site.yml. If a task needs one of "
-            "them, see Node protection in docs/security.md first."
+            "them, see Node protection in docs/security/model.md first."
         )
         yield Finding("RUN-10", "cluster", "protect_nodes is off", fix)
     for node in nodes:

@@ -1,6 +1,6 @@
 """Renders the global and defaults sections of HAProxy's configuration.
 
-They are tested with HAProxy 2.6 and 3.0. docs/design/ingress.md explains the settings.
+They are tested with HAProxy 2.6 and 3.0. docs/internals/design/ingress.md explains the settings.
 """
 
 from collections.abc import Iterator, Mapping

@@ -2,7 +2,7 @@
 
 Endpoints, weights, callers and the certificate can change at runtime. Everything else is the
 configuration's *structure*, and changes by a reload. A process knows the digest of its structure,
-so that a new agent can adopt it. docs/design/service-mesh.md explains the settings.
+so that a new agent can adopt it. docs/internals/design/service-mesh.md explains the settings.
 """
 
 import hashlib

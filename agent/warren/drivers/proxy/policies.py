@@ -2,7 +2,7 @@
 
 The caller's proxy enforces the timeout, the retries and the circuit breaker. The callee's proxy
 enforces the concurrency limit, because only it sees all callers. Servers need no health checks.
-docs/design/service-mesh.md explains the rules, which are tested with HAProxy 2.6 and 3.0.
+docs/internals/design/service-mesh.md explains the rules, which are tested with HAProxy 2.6 and 3.0.
 """
 
 import math

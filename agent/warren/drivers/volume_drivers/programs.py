@@ -1,4 +1,4 @@
-"""Implements `ports.VolumeDriver` by calling a program. docs/volume-drivers.md has the protocol.
+"""Implements `ports.VolumeDriver` by calling a program, as in docs/extend/volume-drivers.md.
 
     <mounts_dir>/drivers/<driver>/<name>.<id>          where the program mounts a volume
     <mounts_dir>/drivers/<driver>/.<name>.<id>.lock    a directory that each call locks

@@ -1,1 +1,1 @@
-"""The etcd engine of the replicated log. docs/design/etcd.md explains how it works."""
+"""The etcd engine of the replicated log. docs/internals/design/etcd.md explains how it works."""

@@ -1,8 +1,8 @@
 """Writes `metadata.json` next to each container's logs, so that a log shipper can label them.
 
 The file exists before the container starts, and is replaced atomically when labels change. Its
-keys are a public interface (docs/log-shipping.md). They are listed one by one here, so that no
-environment variable or secret can get into it.
+keys are a public interface (docs/monitor/log-shipping.md). They are listed one by one here, so that
+no environment variable or secret can get into it.
 """
 
 import json

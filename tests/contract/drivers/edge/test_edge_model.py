@@ -1,8 +1,9 @@
 """Sends generated hosts, paths and headers through HAProxy, and compares the chosen route, the
 access decision and the forwarded request with a model.
 
-The model is written from docs/ingress.md and shares no code with the driver. For paths in which
-applications could read another route, it states a safety property instead of one exact result.
+The model is written from docs/networking/ingress.md and shares no code with the driver. For paths
+in which applications could read another route, it states a safety property instead of one exact
+result.
 """
 
 import base64

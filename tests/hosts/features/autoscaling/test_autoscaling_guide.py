@@ -1,4 +1,4 @@
-"""Runs the example of docs/autoscaling.md under a load through the ingress."""
+"""Runs the example of docs/tasks/autoscaling.md under a load through the ingress."""
 
 import json
 
@@ -12,7 +12,7 @@ from tests.hosts.support.autoscaling import a_routed_service, deployed, replicas
 
 
 def test_requests_add_tasks_and_the_playbook_stays_ok(client, addresses, playbook, tmp_path):
-    (example,) = documented.services_in("autoscaling.md")
+    (example,) = documented.services_in("tasks/autoscaling.md")
     service = {**example, **a_routed_service("shop")}
     name, path = service["name"], tmp_path / "shop.yml"
     path.write_text(yaml.safe_dump({"service": service}))

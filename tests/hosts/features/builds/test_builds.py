@@ -1,4 +1,4 @@
-"""Runs the example of docs/building-images.md with buildah."""
+"""Runs the example of docs/images/building-images.md with buildah."""
 
 import re
 from pathlib import Path
@@ -11,7 +11,7 @@ from tests.harness.web import get
 from tests.hosts.support.compose_applications import Application
 from tests.unit.images.image_kit import add_busybox, use_builder, write_files
 
-PAGE = "building-images.md"
+PAGE = "images/building-images.md"
 
 
 def test_an_application_is_built_only_when_its_sources_change(

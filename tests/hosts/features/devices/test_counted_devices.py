@@ -1,4 +1,4 @@
-"""Runs the example of docs/gpus.md with stand-in GPUs, on containerd 1.7 (w1) and 1.6 (w2)."""
+"""Follows docs/tasks/gpus.md with stand-in GPUs, on containerd 1.7 (w1) and 1.6 (w2)."""
 
 from datetime import timedelta
 
@@ -27,7 +27,7 @@ for file in /dev/nvidia* /dev/other; do busybox cat $file 2>&1; done
 @pytest.fixture
 def manifest(client, tmp_path):
     """Yields the guide's service, after the nodes have reported their stand-ins."""
-    (service,) = services_in("gpus.md")
+    (service,) = services_in("tasks/gpus.md")
     service |= {"image": f"{REGISTRY}/hello:1", "stop_grace_period": "0s"}
     path = tmp_path / "inference.yml"
     path.write_text(yaml.safe_dump(service))

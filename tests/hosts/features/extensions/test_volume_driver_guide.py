@@ -1,4 +1,4 @@
-"""Runs the example driver of docs/volume-drivers.md on a host."""
+"""Runs the example driver of docs/extend/volume-drivers.md on a host."""
 
 from collections.abc import Iterator
 

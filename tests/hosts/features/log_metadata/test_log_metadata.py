@@ -1,4 +1,4 @@
-"""Checks the metadata of docs/log-shipping.md on a real host."""
+"""Checks the metadata of docs/monitor/log-shipping.md on a real host."""
 
 import json
 import re
@@ -34,7 +34,9 @@ def test_the_metadata_follows_the_labels_without_a_restart(client, task):
     def read():
         return on_host("w2", f"cat /var/log/warren/tasks/{task.id}/metadata.json")
 
-    documented = re.search(r"```json\n(.*?)```", (DOCS / "log-shipping.md").read_text(), re.DOTALL)
+    documented = re.search(
+        r"```json\n(.*?)```", (DOCS / "monitor/log-shipping.md").read_text(), re.DOTALL
+    )
     text = read()
     metadata = json.loads(text)
     assert list(metadata) == list(json.loads(documented[1]))

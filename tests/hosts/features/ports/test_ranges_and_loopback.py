@@ -1,4 +1,4 @@
-"""Tests the port range and the loopback port of docs/host-networking.md on real hosts."""
+"""Tests the port range and the loopback port of docs/networking/host-networking.md on hosts."""
 
 import socket
 from collections.abc import Iterator
@@ -20,7 +20,7 @@ GET = "import urllib.request as r; print(r.urlopen('http://127.0.0.1:9090', time
 
 @pytest.fixture(scope="module")
 def example() -> dict[str, object]:
-    found = documented.services_in("host-networking.md")[0]
+    found = documented.services_in("networking/host-networking.md")[0]
     return {**found, "image": f"{REGISTRY}/hello:1", "security": {"groups": [44]}}
 
 

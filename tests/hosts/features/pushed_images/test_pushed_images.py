@@ -1,4 +1,6 @@
-"""Runs the example of docs/pushing-images.md, and then a second push, the removal and a prune."""
+"""Runs the example of docs/images/pushing-images.md, and then a second push, the removal and a
+prune.
+"""
 
 import json
 import random
@@ -40,7 +42,7 @@ def test_a_pushed_image_runs_everywhere_and_stays_while_it_is_needed(client, pla
 
     archive, path = tmp_path / "shop.tar", tmp_path / "push.yml"
     write_image(archive, 1)
-    push, service = documented.tasks_in("pushing-images.md")
+    push, service = documented.tasks_in("images/pushing-images.md")
     service["warren.core.warren_service"] |= {"name": "pushed-shop", "update": {"monitor": "0s"}}
     play = {"hosts": "localhost", "gather_facts": False, "tasks": [push, service]}
     path.write_text(yaml.safe_dump([play]))

@@ -104,10 +104,10 @@ def test_a_bad_secret_version_is_rolled_back(client: Client, name: str) -> None:
 
 
 def test_a_secret_variable_reaches_the_program_and_no_answer_or_log(client, name):
-    """Runs the example of docs/secrets.md with a program that prints its password and exits."""
+    """Runs the example of docs/deploy/secrets.md with a program that prints its password."""
     value = Marker().value
     client.apply_secret(SecretSpec(name=name), (), value)
-    (example,) = (each for each in services_in("secrets.md") if each["name"] == "billing")
+    (example,) = (each for each in services_in("deploy/secrets.md") if each["name"] == "billing")
     example["secrets"][0]["name"] = name
     script = 'test ! -e /run/secrets && echo "cannot log in with $DB_PASSWORD"; exit 3'
     example |= {"name": name, "image": IMAGE, "command": ["busybox", "sh", "-c", script]}

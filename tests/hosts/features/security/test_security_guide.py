@@ -1,4 +1,4 @@
-"""Runs the example of docs/security-check.md as a viewer."""
+"""Runs the example of docs/security/security-check.md as a viewer."""
 
 import json
 import subprocess
@@ -40,7 +40,7 @@ def viewer(client: Client, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> I
 
 @pytest.fixture
 def service(client: Client) -> Iterator[None]:
-    (example,) = documented.services_in("security-check.md")
+    (example,) = documented.services_in("security/security-check.md")
     # The image's own command writes to the root file system.
     command = ["busybox", "httpd", "-f", "-p", "8080", "-h", "/tmp"]
     own = {

@@ -1,4 +1,4 @@
-"""Tests the first example of docs/service-mesh.md, with callees on Debian 12 and 13."""
+"""Tests the first example of docs/networking/service-mesh.md, with callees on Debian 12 and 13."""
 
 import json
 import subprocess
@@ -27,7 +27,7 @@ def warren(*arguments: str) -> str:
 @pytest.fixture(scope="module")
 def guide(tmp_path_factory):
     """Deploys `mesh-api` on w1 and w2, and `mesh-web`. Yields the path of their manifest."""
-    api, web, *_ = services_in("service-mesh.md")
+    api, web, *_ = services_in("networking/service-mesh.md")
     quick = {"image": service_mesh.image(), "update": {"monitor": "0s"}, "drain_delay": "0s"}
     # Managers are workers too, and other tests change the load of the nodes.
     placement = {"constraints": [f"node.name != m{each}" for each in "123"], "max_per_node": 1}

@@ -1,4 +1,6 @@
-"""Tests sidecars and init containers on real hosts, including the example of docs/sidecars.md."""
+"""Tests sidecars and init containers on real hosts, including the example of
+docs/tasks/sidecars.md.
+"""
 
 import json
 import uuid
@@ -35,7 +37,7 @@ def warren(*arguments: str) -> str:
 @pytest.fixture
 def guide(client, tmp_path):
     """Yields the path of the guide's manifest, with test programs."""
-    (service,) = services_in("sidecars.md")
+    (service,) = services_in("tasks/sidecars.md")
     tunnel, prepare = service["sidecars"]
     tunnel |= shell(SERVE.format("/run/secrets", 5432))
     fetch = "busybox wget -qO /assets/page localhost:5432/gallery-tunnel-key"

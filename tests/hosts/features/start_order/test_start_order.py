@@ -1,4 +1,4 @@
-"""Runs the example of docs/start-order.md on real hosts."""
+"""Runs the example of docs/tasks/start-order.md on real hosts."""
 
 import json
 from datetime import timedelta
@@ -25,7 +25,7 @@ SCRIPTS = {
 @pytest.fixture
 def manifest(client, tmp_path):
     """Yields the guide's declaration with test programs. The database listens on request."""
-    declaration = yaml.safe_load(blocks_in("start-order.md")[0])
+    declaration = yaml.safe_load(blocks_in("tasks/start-order.md")[0])
     for name, service in declaration["services"].items():
         service["image"] = f"{REGISTRY}/hello:1"
         service["command"] = ["busybox", "sh", "-c", SCRIPTS[name]]

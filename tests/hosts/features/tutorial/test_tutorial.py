@@ -1,4 +1,4 @@
-"""Runs the commands of docs/tutorial.md in order, and compares their output with the page.
+"""Runs the commands of docs/start/tutorial.md in order, and compares their output with the page.
 
 Only `console` blocks are run; `sh` blocks start and remove the demo. A `...` line stands for any
 number of lines. To follow the tutorial on the demo cluster instead of the scenario's, run:
@@ -20,7 +20,7 @@ from tests.harness import ROOT
 from tests.harness.fleet import fleets
 from tests.harness.shared import FLEET, INVENTORY
 
-PAGE = (ROOT / "docs/tutorial.md").read_text()
+PAGE = (ROOT / "docs/start/tutorial.md").read_text()
 RETRY_SECONDS = 20
 """How long a read-only command is retried, because changes reach the nodes asynchronously."""
 _READ_ONLY = re.compile(r"curl |warren \w+ (ls|ps|history|status)\b")

@@ -1,4 +1,6 @@
-"""Tests that the example of docs/moving-volumes.md moves a volume in use between real hosts."""
+"""Tests that the example of docs/storage/moving-volumes.md moves a volume in use between real
+hosts.
+"""
 
 import shlex
 import subprocess
@@ -37,7 +39,7 @@ find tree -printf '%p %M %U:%G %n %T@ %l\\n' | sort; sha256sum tree/random
 def test_a_volume_moves_with_its_task_and_all_its_metadata(
     client: Client, playbook: Callable[..., subprocess.CompletedProcess[str]], tmp_path: Path
 ) -> None:
-    task = documented.tasks_in("moving-volumes.md")[0]
+    task = documented.tasks_in("storage/moving-volumes.md")[0]
     task["warren.core.warren_volume"]["name"] = NAME
     play = tmp_path / "move.yml"
     play.write_text(

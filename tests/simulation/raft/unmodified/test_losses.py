@@ -1,8 +1,8 @@
 """Tests that the data loss defects S1 to S16 occur in unmodified pysyncobj and not in Warren.
 
-The numbers refer to docs/design/log-tests.md. One schedule drives both engines where possible. A
-test that depends on the library's own files, messages or sockets covers only the library, and names
-the corresponding test of Warren's engine.
+The numbers refer to docs/internals/design/log-tests.md. One schedule drives both engines where
+possible. A test that depends on the library's own files, messages or sockets covers only the
+library, and names the corresponding test of Warren's engine.
 """
 
 import pickle

@@ -1,6 +1,6 @@
 """Tests that the liveness defects L1 to L10 occur in unmodified pysyncobj and not in Warren.
 
-The numbers refer to docs/design/log-tests.md.
+The numbers refer to docs/internals/design/log-tests.md.
 """
 
 import os

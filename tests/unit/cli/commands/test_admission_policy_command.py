@@ -1,4 +1,4 @@
-"""Tests `warren admission-policy`, and the examples of docs/admission.md."""
+"""Tests `warren admission-policy`, and the examples of docs/extend/admission.md."""
 
 import json
 import re
@@ -10,7 +10,7 @@ import pytest
 from tests.harness import documented
 from tests.unit.cli.command import CliResult, Run
 
-PAGE = (documented.DOCS / "admission.md").read_text()
+PAGE = (documented.DOCS / "extend/admission.md").read_text()
 CREATE = ("admission-policy", "create", "small", "--kind", "service")
 SMALL = (*CREATE, "--require", "service.replicas < 2")
 VIOLATION = "service web violates admission policy small: it must satisfy service.replicas < 2"
@@ -76,7 +76,7 @@ def test_files_are_tested_without_being_applied(warren: Run, tmp_path: Path) -> 
 
 
 def test_the_first_example_gives_the_documented_denial(warren: Run, tmp_path: Path) -> None:
-    (tmp_path / "policy.yml").write_text(documented.blocks_in("admission.md")[0])
+    (tmp_path / "policy.yml").write_text(documented.blocks_in("extend/admission.md")[0])
     ((command, output),) = re.findall(r"^\$ warren (service create .*)\n(.*\n)", PAGE, re.M)
 
     warren("apply", "-f", str(tmp_path / "policy.yml"))

@@ -9,7 +9,7 @@ from tests.harness.in_memory.manager import InMemoryManager
 from tests.harness.password_hashes import BCRYPT
 from tests.unit.cli.command import CliResult, Run
 
-SHOP, SWITCH, SITE = blocks_in("compose-proxies.md")
+SHOP, SWITCH, SITE = blocks_in("deploy/compose-proxies.md")
 
 
 @pytest.fixture(autouse=True)

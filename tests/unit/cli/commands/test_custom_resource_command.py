@@ -13,7 +13,7 @@ from tests.unit.cli.command import CliResult, Run
 @pytest.fixture
 def declaration(tmp_path: Path) -> str:
     path = tmp_path / "databases.yml"
-    path.write_text(documented.blocks_in("custom-resources.md")[0])
+    path.write_text(documented.blocks_in("extend/custom-resources.md")[0])
     return str(path)
 
 

@@ -93,4 +93,6 @@ def test_the_documented_scheduler_is_the_example_and_ranks_by_labels() -> None:
     ranking = runpy.run_path(str(EXAMPLE))["cheap_power"](sdk.Cluster(nodes=nodes))
 
     assert ranking == sdk.Ranking(scores={"w1": 87.5, "w2": 50}, exclude={"w2": "on battery"})
-    assert EXAMPLE.read_text().split("\n", 2)[2] in (DOCS / "custom-schedulers.md").read_text()
+    assert (
+        EXAMPLE.read_text().split("\n", 2)[2] in (DOCS / "extend/custom-schedulers.md").read_text()
+    )

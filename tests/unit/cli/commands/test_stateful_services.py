@@ -32,7 +32,7 @@ def volume_lines(output: str) -> list[str]:
 def test_the_guide_shows_the_example() -> None:
     example = yaml.safe_load(Path(EXAMPLE).read_text())["service"]
 
-    assert documented.services_in("stateful.md") == [example]
+    assert documented.services_in("storage/stateful-services.md") == [example]
 
 
 def test_a_dry_run_names_the_volumes_and_creates_none(

@@ -99,7 +99,7 @@ def test_an_existing_archive_is_not_overwritten(warren: Run, tmp_path: Path) -> 
 
 
 def test_the_manual_names_every_file() -> None:
-    manual = (Path(__file__).parents[4] / "docs/debugging.md").read_text()
+    manual = (Path(__file__).parents[4] / "docs/monitor/debugging.md").read_text()
 
     assert [part.name for part in support.PARTS if f"`{part.name}`" not in manual] == []
 

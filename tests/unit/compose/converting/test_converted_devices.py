@@ -61,7 +61,7 @@ def test_notes_say_that_devices_are_exclusive_and_chosen_by_the_node() -> None:
     assert [note.removeprefix("compose.yaml:4: services.web.devices[0]: ") for note in notes] == [
         "only the number of devices is kept: the node chooses which ones a task gets",
         "reserves devices that no other task can use, on nodes whose inventory has "
-        "warren_allow_devices: [nvidia.com/gpu] (docs/gpus.md)",
+        "warren_allow_devices: [nvidia.com/gpu] (docs/tasks/gpus.md)",
     ]
 
 
@@ -78,5 +78,5 @@ def test_a_request_without_a_known_kind_is_rejected(compose: dict[str, Any], pro
 
     assert notes == [
         f"compose.yaml:4: services.web.deploy.resources.reservations.{problem}: set "
-        "resources.reservations.devices in x-warren instead (docs/gpus.md)"
+        "resources.reservations.devices in x-warren instead (docs/tasks/gpus.md)"
     ]

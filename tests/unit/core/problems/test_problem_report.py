@@ -375,7 +375,9 @@ TaskRestarts TaskOutOfMemory CallsFailing TasksEjected BackupOld"""
 
 
 def test_each_alert_is_either_a_problem_or_known_to_need_prometheus() -> None:
-    """A new alert rule belongs in `core/problems/` too, or in the limits in docs/dashboard.md."""
+    """A new alert rule belongs in `core/problems/` too, or in the limits in
+    docs/monitor/dashboard.md.
+    """
     alerts = re.findall(r"alert: Warren(\w+)", ALERTS.read_text())
 
     assert sorted(alerts) == sorted(f"{LISTED_ALERTS} {ALERTS_THAT_NEED_PROMETHEUS}".split())

@@ -137,7 +137,7 @@ def test_every_check_has_a_known_source() -> None:
 
 
 def test_the_guide_lists_every_check() -> None:
-    text = (DOCS / "security-check.md").read_text().partition("## Checks")[2]
+    text = (DOCS / "security/security-check.md").read_text().partition("## Checks")[2]
     over_ssh = checks.needing(*checks.HOST_SOURCES, "task_probes")
 
     assert re.findall(r"^\| ([A-Z]+-\d+) \| (.*?) \| (.*?) \| (.*?) \|$", text, re.MULTILINE) == [

@@ -18,7 +18,7 @@ from warren.testing.builders import NOON
 from tests.harness import documented
 
 DIGEST = f"@sha256:{'a' * 64}"
-(GUIDE,) = documented.services_in("security-check.md")
+(GUIDE,) = documented.services_in("security/security-check.md")
 SOUND = {**GUIDE, "image": GUIDE["image"] + DIGEST}
 PUBLISHED = {"allow_from": [], "ports": [{"target": 8080, "published": 80}]}
 

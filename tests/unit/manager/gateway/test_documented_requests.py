@@ -1,4 +1,4 @@
-"""Runs the example requests in docs/rest.md with curl, as a reader would."""
+"""Runs the example requests in docs/reference/rest.md with curl, as a reader would."""
 
 import asyncio
 import os
@@ -25,7 +25,7 @@ def requests_in_page() -> tuple[str, list[str]]:
     """Returns the block that fetches the token and the certificate, and the lines of all other
     blocks.
     """
-    first, *others = _BLOCK.findall((DOCS / "rest.md").read_text())
+    first, *others = _BLOCK.findall((DOCS / "reference/rest.md").read_text())
     return first, [line for block in others for line in block.splitlines() if line]
 
 

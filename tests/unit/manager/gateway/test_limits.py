@@ -1,4 +1,4 @@
-"""Tests the limits in docs/rest.md over HTTPS."""
+"""Tests the limits in docs/reference/rest.md over HTTPS."""
 
 import asyncio
 import base64

@@ -5,7 +5,7 @@ from tests.unit.manager.gateway.gateway_kit import a_site
 
 
 async def test_the_guides_service_is_planned_stored_and_then_unchanged() -> None:
-    (etcd,) = documented.services_in("stateful.md")
+    (etcd,) = documented.services_in("storage/stateful-services.md")
     async with a_site() as site:
         tried = await site.ask("PUT", "/services/etcd?dry_run=true", etcd)
         created = await site.ask("PUT", "/services/etcd", etcd)

@@ -41,7 +41,7 @@ from tests.unit.manager.manager_kit import (
     running_manager,
 )
 
-PAGE = Path(__file__).parents[4] / "docs" / "security.md"
+PAGE = Path(__file__).parents[4] / "docs" / "security/model.md"
 NOW = datetime.now(UTC)
 ALL = {f"{method.service}.{method.name}": method for method in METHODS}
 AS_ROOT = authorization.forwarding_metadata(ROOT)

@@ -34,7 +34,7 @@ _EXTENSION = "x-warren"
 _CREDENTIALS = re.compile(
     r"(?i)(traefik|caddy)\b.*(basic_?auth|digestauth|auth\.(basic|digest))|caddy_.*auth"
 )
-_ADVICE = "or write the route under x-warren (docs/compose-proxies.md)"
+_ADVICE = "or write the route under x-warren (docs/deploy/compose-proxies.md)"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,7 +95,10 @@ def convert(
     _report_proxies(proxies, gone, routers, diagnostics)
     _report_unrouted([each for each in members if each not in gone], routers, diagnostics)
     if found and ingress.has_edges is False:
-        text = "the routes are not served until the cluster has an edge node (docs/ingress.md)"
+        text = (
+            "the routes are not served until the cluster has an edge node "
+            "(docs/networking/ingress.md)"
+        )
         diagnostics.converted(found[0][0].source, text)
     if gone and len(gone) == len(members) and not neighbors:
         text = "has nothing to deploy but the proxy: deploy the projects that use it instead"

@@ -199,7 +199,9 @@ def _uses_tls(candidate: Candidate, ingress: Ingress, *, serves_http: bool) -> b
         router.notes.append(f"serves {host} only over plain HTTP until you set {missing}")
         return False
     if missing:
-        router.notes.append(f"does not serve {host} until you set {missing} (docs/https.md)")
+        router.notes.append(
+            f"does not serve {host} until you set {missing} (docs/networking/https.md)"
+        )
     elif serves_http:
         router.notes.append(f"redirects HTTP requests for {host} to HTTPS")
     return True
