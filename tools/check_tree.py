@@ -25,7 +25,7 @@ POLLING_MODULES = (
     "disk_check",
     "history",
     "host_runtime",
-    "acme",
+    "client",
     "loop_monitor",
     "autoscaler",
     "border",

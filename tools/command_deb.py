@@ -9,7 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from ansible_collections.warren.core.plugins.module_utils import bundle_wheels
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_wheels
 
 NUMBERS = {"bookworm": 12, "trixie": 13}
 LIBRARY = "usr/lib/warren-cluster"

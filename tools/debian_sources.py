@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from ansible_collections.warren.core.plugins.module_utils import debian_archive
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle import debian_archive
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 
 from tools import archives
 

@@ -19,10 +19,7 @@ import yaml
 ROOT = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(ROOT), str(ROOT / "collections")]
 
-from ansible_collections.warren.core.plugins.module_utils import (  # noqa: E402
-    bundle_files,
-    bundle_wheels,
-)
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files, bundle_wheels  # noqa: E402
 
 from tools import command_deb, links, release_bundles  # noqa: E402
 

@@ -15,13 +15,13 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.warren.core.plugins.filter.cache_directory import cache_directory
-from ansible_collections.warren.core.plugins.module_utils import (
+from ansible_collections.warren.core.plugins.module_utils.bundle import (
     bundle_debs,
     bundle_files,
     bundle_runtime,
     debian_archive,
 )
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 
 from tools import archives, debian_sources, wheel_licenses
 

@@ -28,9 +28,9 @@ from warren.model.units import Bytes
 ROOT = Path(__file__).resolve().parent.parent
 PROTO = ROOT / "agent/warren/api/warren.proto"
 PAGE = ROOT / "docs/deploy/services.md"
-ARGUMENTS = ROOT / "plugins/module_utils/service_arguments.py"
+ARGUMENTS = ROOT / "plugins/module_utils/api/service_arguments.py"
 DOCUMENTATION = ROOT / "plugins/doc_fragments/service.py"
-ROUTE_ARGUMENTS = ROOT / "plugins/module_utils/route_arguments.py"
+ROUTE_ARGUMENTS = ROOT / "plugins/module_utils/api/route_arguments.py"
 ROUTE_DOCUMENTATION = ROOT / "plugins/doc_fragments/route.py"
 
 NO_OPTIONS = ("name", "registry_auth")

@@ -16,7 +16,7 @@ from typing import IO, Any
 
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
-from ansible_collections.warren.core.plugins.module_utils import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
 
 MODULE = "warren.core.warren_bundle_part"
 

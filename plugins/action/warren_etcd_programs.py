@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from ansible_collections.warren.core.plugins.action import warren_runtime
-from ansible_collections.warren.core.plugins.module_utils import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
 
 
 class ActionModule(warren_runtime.ActionModule):

@@ -18,7 +18,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import imports, retention
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.host import retention
 from ansible_collections.warren.core.plugins.plugin_utils.volume_steps import VolumeAction
 
 try:

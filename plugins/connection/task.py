@@ -97,7 +97,7 @@ from typing import Any, BinaryIO
 from ansible.errors import AnsibleConnectionFailure, AnsibleError, AnsibleFileNotFound
 from ansible.plugins.connection import ConnectionBase, ensure_connect
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.task_files import user_option
+from ansible_collections.warren.core.plugins.module_utils.api.task_files import user_option
 
 try:
     from warren.client import Client, commands, connect

@@ -18,7 +18,9 @@ from uuid import UUID
 
 from ansible.errors import AnsibleFilterError
 from ansible.module_utils.parsing.convert_bool import boolean
-from ansible_collections.warren.core.plugins.module_utils.cloudflare_plans import dns_name
+from ansible_collections.warren.core.plugins.module_utils.cloudflare.cloudflare_plans import (
+    dns_name,
+)
 
 DOCUMENTATION = r"""
 name: cloudflared_tunnel

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import dpkg
+from ansible_collections.warren.core.plugins.module_utils.host import dpkg
 
 DOCUMENTATION = r"""
 name: missing_packages

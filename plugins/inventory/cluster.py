@@ -62,12 +62,13 @@ from ansible.inventory.group import to_safe_group_name
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 from ansible.template import trust_as_template
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.reserved_keys import escape_keys
+from ansible_collections.warren.core.plugins.module_utils.api.reserved_keys import escape_keys
 from ansible_collections.warren.core.plugins.plugin_utils.cluster_lookup import connection_of
 
 try:
-    from warren.client import connect, reports
+    from warren.client import connect
     from warren.model.errors import WarrenError
+    from warren.reports import node_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -133,8 +134,8 @@ def nodes(connection: dict[str, Any]) -> list[dict[str, Any]]:
                 services_on.setdefault(node, set()).add(view.service.spec.name)
     return [
         {
-            "ansible_host": reports.public_address(view),
-            "warren_node": reports.node(view),
+            "ansible_host": node_reports.public_address(view),
+            "warren_node": node_reports.node(view),
             "warren_services": sorted(services_on.get(view.node.spec.name, ())),
         }
         for view in found

@@ -44,9 +44,9 @@ from typing import Any
 from ansible_collections.warren.core.plugins.plugin_utils.cluster_lookup import ClusterLookup
 
 with contextlib.suppress(ImportError):  # `ClusterLookup` reports the error.
-    from warren.client import reports
+    from warren.reports import cluster_reports
 
 
 class LookupModule(ClusterLookup):
     def query(self, client: Any, names: list[str]) -> list[Any]:  # noqa: ARG002 - no terms
-        return [reports.cluster(client.get_cluster())]
+        return [cluster_reports.cluster(client.get_cluster())]

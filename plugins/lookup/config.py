@@ -49,7 +49,7 @@ from ansible_collections.warren.core.plugins.plugin_utils.cluster_lookup import 
 
 class LookupModule(ClusterLookup):
     def query(self, client: Any, names: list[str]) -> list[Any]:
-        from warren.client import imported_files
+        from warren.client.readiness import imported_files
 
         views = [client.get_config(name) for name in names]
         for view in views:

@@ -47,7 +47,7 @@ from typing import Any
 from ansible_collections.warren.core.plugins.plugin_utils.cluster_lookup import ClusterLookup
 
 with contextlib.suppress(ImportError):  # `ClusterLookup` reports the error.
-    from warren.client import reports
+    from warren.reports import service_reports
 
 
 class LookupModule(ClusterLookup):
@@ -56,5 +56,5 @@ class LookupModule(ClusterLookup):
         return [
             endpoint
             for name in names
-            for endpoint in reports.endpoints(client.get_service(name), nodes)
+            for endpoint in service_reports.endpoints(client.get_service(name), nodes)
         ]

@@ -142,7 +142,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
     from collections.abc import Iterable
@@ -150,8 +150,9 @@ try:
     from pathlib import Path
 
     from warren.bootstrap import access_tokens
-    from warren.client import issuing, reports
+    from warren.client import issuing
     from warren.model.accesses import Access, AccessRole, controlled_kinds
+    from warren.reports import credential_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -188,7 +189,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
     with module.client() as client:
         found = credential_in_file(module, client.list_accesses())
         if found is not None and (found.name, found.role, found.valid, found.controls) == wanted:
-            return {"changed": False, "file": str(file), "access": reports.access(found)}
+            return {"changed": False, "file": str(file), "access": credential_reports.access(found)}
         if module.check_mode:
             return {"changed": True, "file": str(file), "access": {}}
         if module.params["token"]:
@@ -199,7 +200,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
                 file, issuing.issue(client, name, role=role, valid=valid, controls=controls)
             )
         issued = credential_in_file(module, client.list_accesses())
-        report = reports.access(issued) if issued is not None else {}
+        report = credential_reports.access(issued) if issued is not None else {}
     return {"changed": True, "file": str(file), "access": report}
 
 

@@ -144,12 +144,12 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.services import changed_lines
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import reports
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
     from warren.model import manifest
+    from warren.reports import change_reports
 
 SPEC_ARGUMENTS = {
     "name": {"type": "str", "required": True},
@@ -194,7 +194,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
     return {
         "changed": applied.changed,
         "policy": {**manifest.to_dict(applied.after), "expected_version": applied.version},
-        "changes": reports.changes(applied.changes),
+        "changes": change_reports.changes(applied.changes),
         "plan": list(applied.plan),
         "diff": diff,
     }

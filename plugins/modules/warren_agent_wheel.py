@@ -66,7 +66,7 @@ import tempfile
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import bundle_files, bundle_wheels
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files, bundle_wheels
 
 
 def main() -> None:

@@ -105,13 +105,13 @@ path:
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
     from warren.bootstrap import autolock
-    from warren.client import reports
     from warren.model.errors import InvalidInput
     from warren.model.services import Secret
+    from warren.reports import credential_reports
     from warren.store import locking, passphrases
 except ImportError as error:
     imports.failed(error)
@@ -159,7 +159,7 @@ def reconcile(module: WarrenModule) -> dict[str, Any]:
         view = client.get_autolock()
     if view.lock is not None and (names := ", ".join(autolock.unresponsive(view))):
         module.warn(f"managers that did not respond and may still be locked: {names}")
-    after = reports.autolock(view)
+    after = credential_reports.autolock(view)
     return {"changed": changed, "autolock": after, "unlocked": list(unlocked)}
 
 

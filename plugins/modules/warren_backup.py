@@ -102,8 +102,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import imports, retention
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.host import retention
 
 try:
     from warren.bootstrap import backups

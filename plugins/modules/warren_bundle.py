@@ -156,13 +156,16 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import (
+from ansible_collections.warren.core.plugins.module_utils.bundle import (
     bundle_files,
     bundle_sections,
     bundle_wheels,
 )
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import ETCD, BundleError
-from ansible_collections.warren.core.plugins.module_utils.bundle_sections import (
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import (
+    ETCD,
+    BundleError,
+)
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_sections import (
     Builder,
     Files,
     Section,

@@ -82,8 +82,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import bundle_files, versioned_directories
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.host import versioned_directories
 
 MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 

@@ -100,7 +100,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     run,
@@ -109,7 +109,8 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
 try:
     from datetime import timedelta
 
-    from warren.client import reports, rotations
+    from warren.client import rotations
+    from warren.reports import cluster_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -142,7 +143,7 @@ def rotate(module: WarrenModule) -> dict[str, Any]:
         cluster = client.get_cluster()
     for warning in rotations.ca_warnings(cluster):
         module.warn(warning)
-    view = reports.cluster(cluster)
+    view = cluster_reports.cluster(cluster)
     return {
         "changed": changed,
         "ca_digest": view["ca_digest"],

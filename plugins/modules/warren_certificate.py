@@ -88,7 +88,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     run,
@@ -97,7 +97,8 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
 try:
     from datetime import timedelta
 
-    from warren.client import reports, rotations
+    from warren.client import rotations
+    from warren.reports import route_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -125,7 +126,10 @@ def renew(module: WarrenModule) -> dict[str, Any]:
             timeout = timedelta(seconds=module.params["wait_timeout"])
             rotations.wait_issued(client, secrets, timeout=timeout)
         found = [view for view in client.list_certificates() if view.secret in secrets]
-    return {"changed": bool(secrets), "certificates": [reports.certificate(each) for each in found]}
+    return {
+        "changed": bool(secrets),
+        "certificates": [route_reports.certificate(each) for each in found],
+    }
 
 
 if __name__ == "__main__":

@@ -109,8 +109,10 @@ from typing import Any, NamedTuple
 from uuid import UUID
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import cloudflare_plans as plans
-from ansible_collections.warren.core.plugins.module_utils.cloudflare_api import (
+from ansible_collections.warren.core.plugins.module_utils.cloudflare import (
+    cloudflare_plans as plans,
+)
+from ansible_collections.warren.core.plugins.module_utils.cloudflare.cloudflare_api import (
     CloudflareError,
     Zone,
 )

@@ -375,9 +375,10 @@ import time
 from dataclasses import replace
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import imports, membership
-from ansible_collections.warren.core.plugins.module_utils.services import changed_lines, to_yaml
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines, to_yaml
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.host import membership
 
 try:
     from warren.client import reports
@@ -540,7 +541,7 @@ def _create(module: WarrenModule) -> dict[str, Any]:
 def _create_on_host(
     module: WarrenModule, settings: Any, node: Any, store: dict[str, Any]
 ) -> dict[str, str]:
-    from warren.api import certificates
+    from warren.api import certificates  # type: ignore[attr-defined]  # All agents have this path.
     from warren.bootstrap import node_files  # Its dependencies are only installed on nodes.
     from warren.bootstrap.create import create_cluster
     from warren.drivers.mesh_key import public_key

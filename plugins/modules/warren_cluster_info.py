@@ -108,8 +108,8 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.membership import read_membership
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.host.membership import read_membership
 
 
 def main() -> None:

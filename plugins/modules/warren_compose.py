@@ -174,8 +174,8 @@ error:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import builds, compose, declarations
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api import builds, compose, declarations
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     run,

@@ -81,15 +81,15 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     INFO_ARGUMENTS,
     WarrenModule,
     find,
     run,
 )
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import reports
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
+    from warren.reports import file_reports
 
 
 def main() -> None:
@@ -102,7 +102,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
     """Returns the requested configs."""
     with module.client() as client:
         views = find(module, client.get_config, client.list_configs)
-    found = [reports.config(view) for view in views]
+    found = [file_reports.config(view) for view in views]
     return {"changed": False, "exists": bool(found), "configs": found}
 
 

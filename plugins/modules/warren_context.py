@@ -143,18 +143,18 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.services import to_yaml
-from ansible_collections.warren.core.plugins.module_utils.warren import require_warren, run
+from ansible_collections.warren.core.plugins.module_utils.api.services import to_yaml
+from ansible_collections.warren.core.plugins.module_utils.api.warren import require_warren, run
 
 try:
     from dataclasses import replace
 
-    from warren.api import certificates
     from warren.client import contexts, renewal
     from warren.client.connection import environment_of, normalise_endpoint
     from warren.client.contexts import Context
     from warren.model.errors import InvalidInput, NotFound
     from warren.model.pem import certificates_in
+    from warren.pki import certificates
 except ImportError as error:
     imports.failed(error)
 

@@ -211,9 +211,13 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from ansible.module_utils.common.validation import check_type_path
-from ansible_collections.warren.core.plugins.module_utils import imports, tree_copies
-from ansible_collections.warren.core.plugins.module_utils.task_files import TaskFileInfo, TaskFiles
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import tree_copies
+from ansible_collections.warren.core.plugins.module_utils.api.task_files import (
+    TaskFileInfo,
+    TaskFiles,
+)
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
     from warren.model.errors import DriverError, FailedPrecondition, InvalidInput, NotFound

@@ -134,13 +134,16 @@ import contextlib
 from datetime import timedelta
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import custom_resources, imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail, run
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import custom_resources
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail, run
 
 try:
-    from warren.client import custom_resource_reports, custom_resource_waits, declarations
+    from warren.client import declarations
+    from warren.client.readiness import custom_resource_waits
     from warren.model import manifest
     from warren.model.errors import NotFound, WaitFailed
+    from warren.reports import custom_resource_reports
 except ImportError as error:
     imports.failed(error)
 

@@ -116,12 +116,13 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import custom_resources, imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import custom_resources
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
-    from warren.client import custom_resource_reports
     from warren.model import manifest
+    from warren.reports import custom_resource_reports
 except ImportError as error:
     imports.failed(error)
 

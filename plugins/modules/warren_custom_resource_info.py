@@ -95,11 +95,11 @@ import contextlib
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
-    from warren.client import custom_resource_reports
     from warren.model.errors import InvalidInput, NotFound
+    from warren.reports import custom_resource_reports
 except ImportError as error:
     imports.failed(error)
 

@@ -109,8 +109,8 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.services import to_yaml
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.services import to_yaml
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
     from warren.client import Client

@@ -44,10 +44,10 @@ RETURN = r"""
 """
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import etcd_certificates, etcd_host
-from ansible_collections.warren.core.plugins.module_utils.etcd_certificates import Subject
-from ansible_collections.warren.core.plugins.module_utils.etcd_host import CONFIG
-from ansible_collections.warren.core.plugins.module_utils.etcd_modules import Operation
+from ansible_collections.warren.core.plugins.module_utils.etcd import etcd_certificates, etcd_host
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_certificates import Subject
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_host import CONFIG
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_modules import Operation
 
 
 def main() -> None:

@@ -55,18 +55,18 @@ RETURN = r"""
 from functools import partial
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import etcd_cluster, etcd_quorum
-from ansible_collections.warren.core.plugins.module_utils.etcd_cluster import (
+from ansible_collections.warren.core.plugins.module_utils.etcd import etcd_cluster, etcd_quorum
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_cluster import (
     etcdctl,
     leader_url,
     query,
 )
-from ansible_collections.warren.core.plugins.module_utils.etcd_host import EtcdError
-from ansible_collections.warren.core.plugins.module_utils.etcd_modules import (
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_host import EtcdError
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_modules import (
     CLUSTER_OPTIONS,
     Operation,
 )
-from ansible_collections.warren.core.plugins.module_utils.etcd_quorum import Member
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_quorum import Member
 
 DEFRAGMENT_SECONDS = 600
 

@@ -55,14 +55,14 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import (
-    etcd_host,
+from ansible_collections.warren.core.plugins.module_utils.etcd import etcd_host
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_modules import Operation
+from ansible_collections.warren.core.plugins.module_utils.host import (
     host_files,
     host_networks,
     host_system,
     runtimes,
 )
-from ansible_collections.warren.core.plugins.module_utils.etcd_modules import Operation
 
 NODE_STATE = Path("/var/lib/warren")
 NODE_CONFIG = Path("/etc/warren")

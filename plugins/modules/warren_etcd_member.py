@@ -56,21 +56,17 @@ import shutil
 import uuid
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import (
+from ansible_collections.warren.core.plugins.module_utils.etcd import (
     etcd_cluster,
     etcd_host,
     etcd_quorum,
 )
-from ansible_collections.warren.core.plugins.module_utils.etcd_host import (
-    UNIT,
-    EtcdError,
-    run,
-)
-from ansible_collections.warren.core.plugins.module_utils.etcd_modules import (
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_host import UNIT, EtcdError, run
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_modules import (
     CLUSTER_OPTIONS,
     Operation,
 )
-from ansible_collections.warren.core.plugins.module_utils.etcd_quorum import Member
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_quorum import Member
 
 RECORDED = ("name", "client_url", "peer_url", "configuration")
 

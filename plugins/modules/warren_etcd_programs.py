@@ -58,16 +58,20 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import (
-    bundle_files,
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_host import (
+    PROGRAMS,
+    USER,
+    EtcdError,
+)
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_modules import Operation
+from ansible_collections.warren.core.plugins.module_utils.host import (
     portable_runtime,
     runtimes,
     selinux,
     system_users,
     versioned_directories,
 )
-from ansible_collections.warren.core.plugins.module_utils.etcd_host import PROGRAMS, USER, EtcdError
-from ansible_collections.warren.core.plugins.module_utils.etcd_modules import Operation
 
 SELF_TESTS = (("etcd", "--version"), ("etcdctl", "version"), ("openssl", "version"))
 

@@ -82,14 +82,14 @@ import hashlib
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import etcd_certificates
-from ansible_collections.warren.core.plugins.module_utils.etcd_cluster import (
+from ansible_collections.warren.core.plugins.module_utils.etcd import etcd_certificates
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_cluster import (
     etcdctl,
     leader_url,
     query,
 )
-from ansible_collections.warren.core.plugins.module_utils.etcd_host import EtcdError
-from ansible_collections.warren.core.plugins.module_utils.etcd_modules import (
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_host import EtcdError
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_modules import (
     CLUSTER_OPTIONS,
     Operation,
 )

@@ -161,8 +161,8 @@ from datetime import timedelta
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.task_files import user_option
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.task_files import user_option
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WarrenModule,
     elapsed,
     run,

@@ -140,7 +140,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import selinux
+from ansible_collections.warren.core.plugins.module_utils.host import selinux
 
 Change = tuple[str, str, str]
 """A changed path, with its content before and after the change."""

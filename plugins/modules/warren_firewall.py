@@ -130,9 +130,9 @@ from ipaddress import IPv4Network
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import firewall_plans as plans
-from ansible_collections.warren.core.plugins.module_utils import firewalls
-from ansible_collections.warren.core.plugins.module_utils.firewall_plans import (
+from ansible_collections.warren.core.plugins.module_utils.firewall import firewall_plans as plans
+from ansible_collections.warren.core.plugins.module_utils.firewall import firewalls
+from ansible_collections.warren.core.plugins.module_utils.firewall.firewall_plans import (
     Command,
     File,
     FirewallError,

@@ -101,16 +101,17 @@ from datetime import timedelta
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     run,
 )
 
 try:
-    from warren.client import identities
+    from warren.client.readiness import identity_waits
     from warren.model.errors import Unsupported
     from warren.model.identity_ca import IdentityCaView
+    from warren.reports import identity_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -139,13 +140,13 @@ def rotate(module: WarrenModule) -> dict[str, Any]:
             cluster = client.get_cluster()
             lifetime = cluster.spec.effective_identity_lifetime
             view = IdentityCaView(trust_domain=cluster.id, lifetime=lifetime)
-            return {"changed": False, "ca": identities.ca_report(view)}
+            return {"changed": False, "ca": identity_reports.ca_report(view)}
         if module.check_mode or not module.params["wait"]:
             view = client.get_identity_ca()
         else:
             timeout = timedelta(seconds=module.params["wait_timeout"])
-            view = identities.wait_rotated(client, overlap=overlap, timeout=timeout)
-    return {"changed": changed, "ca": identities.ca_report(view)}
+            view = identity_waits.wait_rotated(client, overlap=overlap, timeout=timeout)
+    return {"changed": changed, "ca": identity_reports.ca_report(view)}
 
 
 if __name__ == "__main__":

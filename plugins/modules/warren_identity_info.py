@@ -96,10 +96,10 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
-    from warren.client import identities
+    from warren.reports import identity_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -117,8 +117,8 @@ def read(module: WarrenModule) -> dict[str, Any]:
         found = client.list_identities(module.params["service"] or "")
     return {
         "changed": False,
-        "ca": identities.ca_report(ca),
-        "identities": [identities.report(view) for view in found],
+        "ca": identity_reports.ca_report(ca),
+        "identities": [identity_reports.report(view) for view in found],
     }
 
 

@@ -161,7 +161,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
     from warren.model.errors import InvalidInput
@@ -188,8 +188,8 @@ def main() -> None:
 
 def present(module: WarrenModule) -> dict[str, Any]:
     """Pushes the image."""
-    from warren.client import image_reports
     from warren.images.sources import open_image
+    from warren.reports import image_reports
 
     name, builder = module.params["name"], module.params["builder"] or ""
     source = module.params["source"] or name
@@ -218,7 +218,7 @@ def absent(module: WarrenModule) -> dict[str, Any]:
 
 def pruned(module: WarrenModule) -> dict[str, Any]:
     """Removes old images."""
-    from warren.client import image_reports
+    from warren.reports import image_reports
 
     name = module.params["name"]
     with module.client() as client:

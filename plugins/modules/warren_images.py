@@ -79,9 +79,9 @@ import tarfile
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import bundle_images
-from ansible_collections.warren.core.plugins.module_utils.host_system import ARCHITECTURES
-from ansible_collections.warren.core.plugins.module_utils.image_names import full_name
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_images
+from ansible_collections.warren.core.plugins.module_utils.bundle.image_names import full_name
+from ansible_collections.warren.core.plugins.module_utils.host.host_system import ARCHITECTURES
 
 NAME = "io.containerd.image.name"
 PIN = "io.cri-containerd.pinned=pinned"

@@ -160,8 +160,8 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import imported_services
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api import imported_services
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 SPEC_ARGUMENTS = {
     "name": {"type": "str", "required": True},

@@ -188,8 +188,8 @@ path:
   type: str
 """
 
-from ansible_collections.warren.core.plugins.module_utils.jobs import execute
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.jobs import execute
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     run,

@@ -139,14 +139,15 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
     import os
     from datetime import timedelta
 
-    from warren.client import lease_holding, reports
+    from warren.client import lease_holding
     from warren.model.leases import LeaseView
+    from warren.reports import cluster_reports
     from warren.state import leases
 except ImportError as error:
     imports.failed(error)
@@ -179,12 +180,16 @@ def acquire(module: WarrenModule) -> dict[str, Any]:
             response = client.take_lease(params["name"], valid=valid, dry_run=True)
             if response.lease is not None and not params["claim"]:
                 module.warn(leases.explain(response.lease))
-            held = reports.lease(response.lease) if response.lease is not None else {}
+            held = cluster_reports.lease(response.lease) if response.lease is not None else {}
             return {"changed": not params["claim"], "claim": params["claim"] or "", "lease": held}
         claim = module.claim("claim")
         if claim is not None:
             view = client.renew_lease(claim)
-            return {"changed": False, "claim": params["claim"], "lease": reports.lease(view)}
+            return {
+                "changed": False,
+                "claim": params["claim"],
+                "lease": cluster_reports.lease(view),
+            }
         lease = lease_holding.take(
             client,
             params["name"],
@@ -194,7 +199,7 @@ def acquire(module: WarrenModule) -> dict[str, Any]:
             break_because=params["break_because"],
             timeout=timedelta(seconds=params["wait_timeout"]),
         )
-    report = reports.lease(LeaseView(lease=lease))
+    report = cluster_reports.lease(LeaseView(lease=lease))
     return {"changed": True, "claim": report["claim"], "lease": report}
 
 

@@ -129,13 +129,13 @@ from datetime import datetime
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
     from warren.cli.commands import logs
     from warren.cli.output import log_streams
-    from warren.client import reports
     from warren.model.errors import InvalidInput
+    from warren.reports import service_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -174,7 +174,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
     with module.client() as client:
         names = {task.id: task.name for name in services for task in client.get_service(name).tasks}
         lines = [
-            reports.log_line(line, names.get(line.task_id) or task_name(line.task_id))
+            service_reports.log_line(line, names.get(line.task_id) or task_name(line.task_id))
             for line in log_streams.lines(query, client, sources)
         ]
     return {"changed": False, "lines": lines}

@@ -123,7 +123,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils.warren import require_warren
+from ansible_collections.warren.core.plugins.module_utils.api.warren import require_warren
 
 CONFIG = Path("/etc/warren/mesh.json")
 

@@ -133,15 +133,15 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     SELECTOR_ARGUMENTS,
     WarrenModule,
     label_matcher,
     run,
 )
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import reports
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
+    from warren.reports import mesh_reports
 
 
 def main() -> None:
@@ -166,7 +166,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
             # An empty list would select all nodes, but no node has an empty name.
             among = [spec.name for spec in specs if matches(spec.labels)] or [""]
         view = client.measure_mesh(nodes=nodes, among=among, timeout=module.params["timeout"])
-    return {"changed": False, **reports.mesh(view)}
+    return {"changed": False, **mesh_reports.mesh(view)}
 
 
 if __name__ == "__main__":

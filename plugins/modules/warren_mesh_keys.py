@@ -82,7 +82,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     run,

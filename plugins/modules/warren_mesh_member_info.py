@@ -64,7 +64,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import runtimes
+from ansible_collections.warren.core.plugins.module_utils.host import runtimes
 
 CONFIG = Path("/etc/warren/mesh.json")
 KEY = Path("/var/lib/warren/mesh.key")

@@ -254,14 +254,16 @@ import inspect
 import time
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import imports, membership
-from ansible_collections.warren.core.plugins.module_utils.services import changed_lines
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.host import membership
 
 try:
     from datetime import timedelta
 
-    from warren.client import drains, node_readiness, reports
+    from warren.client import drains, reports
+    from warren.client.readiness import node_readiness
     from warren.model.errors import AlreadyExists, NotFound, WaitFailed
     from warren.model.manifest import parse_node, to_dict
     from warren.model.nodes import Availability

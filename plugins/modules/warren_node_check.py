@@ -95,10 +95,10 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail, run
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import node_check_calls
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
+    from warren.client.calls import node_check_calls
     from warren.model.errors import FailedPrecondition, Unsupported
 
 

@@ -111,15 +111,15 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     INFO_ARGUMENTS,
     WarrenModule,
     find,
     run,
 )
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import reports, usage_history_reports
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
+    from warren.reports import node_reports, usage_history_reports
 
 
 def main() -> None:
@@ -138,10 +138,10 @@ def read(module: WarrenModule) -> dict[str, Any]:
     """Returns the requested nodes."""
     with module.client() as client:
         views = find(module, client.get_node, client.list_nodes, lambda view: view.node.spec)
-        nodes = [reports.node(view) for view in views]
+        nodes = [node_reports.node(view) for view in views]
         if nodes and module.params["images"]:
             listed = client.list_images([node["name"] for node in nodes])
-            images = {view.node: reports.node_images(view) for view in listed}
+            images = {view.node: node_reports.node_images(view) for view in listed}
             nodes = [{**node, "images": images[node["name"]]} for node in nodes]
         if module.params["usage"]:
             for node in nodes:

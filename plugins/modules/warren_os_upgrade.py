@@ -59,7 +59,7 @@ reboot_required:
 import platform
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import host_system, os_upgrades
+from ansible_collections.warren.core.plugins.module_utils.host import host_system, os_upgrades
 
 
 def main() -> None:

@@ -82,7 +82,7 @@ from functools import partial
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import apt, dpkg
+from ansible_collections.warren.core.plugins.module_utils.host import apt, dpkg
 
 
 def main() -> None:

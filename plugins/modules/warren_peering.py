@@ -137,12 +137,14 @@ from dataclasses import replace
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail, run
 
 try:
-    from warren.client import Client, peering_reports, peering_waits
+    from warren.client import Client
+    from warren.client.readiness import peering_waits
     from warren.model.errors import NotFound, WaitFailed
     from warren.model.peerings import PeeringChange, PeeringState, PeeringView
+    from warren.reports import peering_reports
 except ImportError as error:
     imports.failed(error)
 

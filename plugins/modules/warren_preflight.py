@@ -208,10 +208,10 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import (
+from ansible_collections.warren.core.plugins.module_utils.firewall import firewalls
+from ansible_collections.warren.core.plugins.module_utils.host import (
     apparmor,
     dpkg,
-    firewalls,
     haproxy_package,
     host_files,
     host_hardening,
@@ -222,7 +222,7 @@ from ansible_collections.warren.core.plugins.module_utils import (
     runtimes,
     selinux,
 )
-from ansible_collections.warren.core.plugins.module_utils.programs import output
+from ansible_collections.warren.core.plugins.module_utils.host.programs import output
 
 CONTAINERD_VERSION_MIN = "1.6"
 EDGE_UNIT = Path("/etc/systemd/system/warren-edge.service")

@@ -92,13 +92,13 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail, run
 
 try:
     from datetime import timedelta
 
-    from warren.client import reports
     from warren.model.errors import FailedPrecondition
+    from warren.reports import node_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -122,7 +122,7 @@ def prune(module: WarrenModule) -> dict[str, Any]:
             module.params["nodes"], dry_run=module.check_mode, timeout=timeout
         )
         views = sorted(pruned, key=lambda view: view.node)
-    nodes = [reports.node_images(view) for view in views]
+    nodes = [node_reports.node_images(view) for view in views]
     lines = [f"{view.node}: {_name(image)}\n" for view in views for image in view.images]
     result = {
         "changed": bool(lines),

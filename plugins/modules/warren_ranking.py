@@ -123,13 +123,13 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.services import changed_lines
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import ranking_reports, reports
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
     from warren.model import manifest
     from warren.model.rankings import RankingSpec
+    from warren.reports import change_reports, ranking_reports
 
 SPEC_ARGUMENTS = {
     "name": {"type": "str", "required": True},
@@ -162,7 +162,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
     return {
         **result_of(module, applied, changed_lines(applied.changes)),
         "ranking": ranking_reports.report(applied.view),
-        "changes": reports.changes(applied.changes),
+        "changes": change_reports.changes(applied.changes),
     }
 
 

@@ -78,10 +78,10 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import ranking_reports
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
+    from warren.reports import ranking_reports
 
 
 def main() -> None:

@@ -81,13 +81,14 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
     from datetime import timedelta
 
-    from warren.client import rebalances, reports
+    from warren.client import rebalances
     from warren.model.errors import InvalidInput
+    from warren.reports import node_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -115,7 +116,7 @@ def rebalance(module: WarrenModule) -> dict[str, Any]:
         module.warn(warning)
     return {
         "changed": bool(done.moves),
-        **reports.rebalanced(done),
+        **node_reports.rebalanced(done),
         "diff": {
             "before_header": "task placement",
             "after_header": "task placement",

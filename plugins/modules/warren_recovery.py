@@ -98,8 +98,8 @@ from inspect import signature
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import membership
-from ansible_collections.warren.core.plugins.module_utils.warren import require_warren, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import require_warren, run
+from ansible_collections.warren.core.plugins.module_utils.host import membership
 
 
 def main() -> None:

@@ -227,8 +227,9 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import imports, membership
-from ansible_collections.warren.core.plugins.module_utils.warren import require_warren, run
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api.warren import require_warren, run
+from ansible_collections.warren.core.plugins.module_utils.host import membership
 
 try:
     from warren.bootstrap import backups

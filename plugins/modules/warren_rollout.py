@@ -290,8 +290,8 @@ path:
   type: str
 """
 
-from ansible_collections.warren.core.plugins.module_utils.rollouts import execute
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.rollouts import execute
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     run,

@@ -123,7 +123,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     SELECTOR_ARGUMENTS,
     WarrenModule,
     label_matcher,
@@ -131,8 +131,9 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
 )
 
 try:
-    from warren.client import Client, reports
+    from warren.client import Client
     from warren.model.errors import NotFound
+    from warren.reports import rollout_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -160,13 +161,15 @@ def read(module: WarrenModule) -> dict[str, Any]:
             found = client.list_rollouts(service, live=module.params["live"], stale=stale)
             views = tuple(view for view in found if selected is None or view.service in selected)
             if service and (selected is None or service in selected):
-                revisions = reports.history(client.get_history(service, stale=stale))["revisions"]
+                revisions = rollout_reports.history(client.get_history(service, stale=stale))[
+                    "revisions"
+                ]
         except NotFound:
             views = ()
     return {
         "changed": False,
         "exists": bool(views),
-        "rollouts": [reports.rollout(view) for view in views],
+        "rollouts": [rollout_reports.rollout(view) for view in views],
         "revisions": revisions,
     }
 

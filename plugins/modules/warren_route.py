@@ -116,9 +116,9 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import routes
-from ansible_collections.warren.core.plugins.module_utils.route_arguments import ROUTE_ARGUMENTS
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api import routes
+from ansible_collections.warren.core.plugins.module_utils.api.route_arguments import ROUTE_ARGUMENTS
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 
 def main() -> None:

@@ -70,14 +70,17 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import (
-    bundle_files,
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.host import (
     portable_runtime,
     runtimes,
     selinux,
     versioned_directories,
 )
-from ansible_collections.warren.core.plugins.module_utils.system_users import add_user, has_user
+from ansible_collections.warren.core.plugins.module_utils.host.system_users import (
+    add_user,
+    has_user,
+)
 
 USERS = (runtimes.TABLE["portable"]["dns_user"], runtimes.TABLE["portable"]["edge_user"])
 

@@ -198,8 +198,8 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import secrets
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api import secrets
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     run,

@@ -75,7 +75,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     run,
@@ -84,8 +84,9 @@ from ansible_collections.warren.core.plugins.module_utils.warren import (
 try:
     from datetime import timedelta
 
-    from warren.client import reports, rotations
+    from warren.client import rotations
     from warren.model.errors import NotFound
+    from warren.reports import credential_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -107,7 +108,7 @@ def rotate(module: WarrenModule) -> dict[str, Any]:
             timeout = timedelta(seconds=module.params["wait_timeout"])
             rotations.wait_resealed(client, timeout=timeout)
         try:
-            keys = reports.secret_keys(client.get_secret_keys())
+            keys = credential_reports.secret_keys(client.get_secret_keys())
         except NotFound:
             keys = {}
     return {"changed": changed, "keys": keys}

@@ -123,7 +123,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, fail, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail, run
 
 try:
     from warren.core.security import isolation

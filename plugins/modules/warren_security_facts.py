@@ -50,7 +50,7 @@ security:
 import os
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import security_facts, task_probes
+from ansible_collections.warren.core.plugins.module_utils.host import security_facts, task_probes
 
 
 def main() -> None:

@@ -620,17 +620,18 @@ path:
 from datetime import timedelta
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import builds, imports
-from ansible_collections.warren.core.plugins.module_utils.service_arguments import (
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import builds
+from ansible_collections.warren.core.plugins.module_utils.api.service_arguments import (
     SERVICE_ARGUMENTS,
 )
-from ansible_collections.warren.core.plugins.module_utils.services import (
+from ansible_collections.warren.core.plugins.module_utils.api.services import (
     EMPTY_RESULT,
     current,
     deploy,
     to_yaml,
 )
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
     fail,

@@ -81,16 +81,16 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.services import current_of_all
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.services import current_of_all
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     INFO_ARGUMENTS,
     WarrenModule,
     find,
     run,
 )
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import usage_history_reports
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
+    from warren.reports import usage_history_reports
 
 
 def main() -> None:

@@ -93,11 +93,12 @@ from datetime import timedelta
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
-    from warren.client import reports, store_moves
+    from warren.client import store_moves
     from warren.model.stores import StoreEngine
+    from warren.reports import cluster_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -125,7 +126,7 @@ def move(module: WarrenModule) -> dict[str, Any]:
         module.warn(warning)
     prefix = f"prefix: {moved.prefix}\n" if moved.changed and moved.prefix else ""
     return {
-        **reports.store_moved(moved),
+        **cluster_reports.store_moved(moved),
         "msg": store_moves.summary(moved, dry_run=module.check_mode),
         "diff": {
             "before_header": "store",

@@ -102,10 +102,10 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import traffic_reports
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
+    from warren.reports import traffic_reports
 
 
 def main() -> None:

@@ -192,8 +192,8 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils import volumes
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api import volumes
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 
 def main() -> None:

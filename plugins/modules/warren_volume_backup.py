@@ -130,8 +130,8 @@ import base64
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import membership, volume_transfer
-from ansible_collections.warren.core.plugins.module_utils.warren import require_warren, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import require_warren, run
+from ansible_collections.warren.core.plugins.module_utils.host import membership, volume_transfer
 
 
 def main() -> None:

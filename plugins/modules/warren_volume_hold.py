@@ -155,12 +155,13 @@ from datetime import timedelta
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
-    from warren.client import Client, reports, volume_holding
+    from warren.client import Client, volume_holding
     from warren.client.volume_holding import Holding, Quiesce
     from warren.model.errors import InvalidInput
+    from warren.reports import volume_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -206,7 +207,7 @@ def run_step(module: WarrenModule) -> dict[str, Any]:
                 if state == "held":
                     changed, output = hold(module, client, holding, quiesce)
     volume = {
-        **reports.volume(holding.view),
+        **volume_reports.volume(holding.view),
         "directory": holding.view.volume.directory,
         "cluster": cluster.spec.name,
         "cluster_id": cluster.id,

@@ -104,15 +104,15 @@ path:
 import contextlib
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.warren import (
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     INFO_ARGUMENTS,
     WarrenModule,
     find,
     run,
 )
 
-with contextlib.suppress(ImportError):  # module_utils/warren.py reports the error.
-    from warren.client import reports
+with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
+    from warren.reports import volume_reports
 
 
 def main() -> None:
@@ -125,7 +125,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
     """Returns the requested volumes."""
     with module.client() as client:
         views = find(module, client.get_volume, client.list_volumes, lambda view: view.volume.spec)
-    found = [reports.volume(view) for view in views]
+    found = [volume_reports.volume(view) for view in views]
     return {"changed": False, "exists": bool(found), "volumes": found}
 
 

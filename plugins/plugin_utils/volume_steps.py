@@ -11,7 +11,7 @@ from typing import Any
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.volume_transfer import SHARED
+from ansible_collections.warren.core.plugins.module_utils.host.volume_transfer import SHARED
 
 try:
     from warren.bootstrap import backups

@@ -13,10 +13,10 @@ import threading
 import time
 from pathlib import Path
 
-from warren.api import certificates
 from warren.client import Client
 from warren.client.connection import Connection, Credentials
 from warren.model.services import ServiceSpec
+from warren.pki import certificates
 
 from tests.bench import figures
 from tests.bench.manager_latency import API_PORT, grow

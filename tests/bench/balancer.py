@@ -18,7 +18,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.ports import BalancerConfig
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.model.assignments import Endpoint, ServiceTraffic
 from warren.model.services import Port
 from warren.state import maps

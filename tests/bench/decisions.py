@@ -14,11 +14,12 @@ from datetime import timedelta
 from functools import partial
 from typing import TypeVar
 
-from warren.core import assignment, assignment_deltas, events, views
+from warren.core.assignments import assignment, assignment_deltas
 from warren.core.placement import scheduler
 from warren.core.plans import services
 from warren.core.reconcile import Reconciliation
 from warren.core.rollouts import analyses, starts
+from warren.core.views import events, object_views
 from warren.model.nodes import Node
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Placement, Port
@@ -187,7 +188,7 @@ def measure_others(state: ClusterState) -> None:
         ],
         "analyst: what is due": lambda: analyses.due(after, at(1)),
         "events": lambda: events.derive(state, after, at(1)),
-        "a watcher: its service": lambda: views.service_view(after, NAME, at(1)),
+        "a watcher: its service": lambda: object_views.service_view(after, NAME, at(1)),
         "API: checking a service that publishes a port": lambda: services.check(published, after),
     }
     for what, work in loops.items():

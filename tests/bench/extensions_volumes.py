@@ -14,14 +14,14 @@ from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
-from warren.drivers.volume_drivers.registry import DriverRegistry
+from warren.drivers.volumes.custom.registry import DriverRegistry
 from warren.model.tasks import Task, TaskState
 from warren.testing.builders import a_mount
 from warren.testing.fake_runtime import FakeRuntime
 from warren.testing.fake_volumes import fake_mount_drivers
 
 from tests.bench import targets
-from tests.unit.drivers.volume_drivers.driver_kit import a_driven_volume, a_host, a_program
+from tests.unit.drivers.volumes.custom.driver_kit import a_driven_volume, a_host, a_program
 from tests.unit.worker import executor_kit
 from tests.unit.worker.tasks.test_volumes import a_task_with
 from tests.unit.worker.virtual_time import now

@@ -22,13 +22,14 @@ from pathlib import Path
 from typing import Any
 
 import grpc
-from warren.api import certificates, channels, methods, status, warren_pb2
+from warren.api import channels, methods, status, warren_pb2
 from warren.client.client import Client
 from warren.client.connection import Connection
 from warren.manager.federation import catalog_codec, session, stream
 from warren.model.catalogs import Catalog, CatalogLink
 from warren.model.peerings import DialerCredential
 from warren.model.services import Port, ServiceSpec
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 from warren.state.commands import AcceptInvitation
 from warren.testing.federation_builders import a_remote_border, an_export

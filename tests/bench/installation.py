@@ -10,7 +10,7 @@ start of the daemons, but not the control node.
 import statistics
 import sys
 
-from ansible_collections.warren.core.plugins.module_utils import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
 
 from tests.harness import ROOT
 from tests.harness.cluster import Cluster, use_test_contexts

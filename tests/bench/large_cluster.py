@@ -15,11 +15,11 @@ from datetime import timedelta
 from typing import Any
 
 from warren.api import convert
-from warren.core import events
+from warren.core.base.decisions import Decision
 from warren.core.cluster.failure_detector import Findings
-from warren.core.decisions import Decision
 from warren.core.reconcile import Inputs, Reconciliation
 from warren.core.rollouts import starts
+from warren.core.views import events
 from warren.manager import log_entries
 from warren.manager.leader.reconciler import GROUP_SIZE
 from warren.model.nodes import NodeState, NodeStatus

@@ -18,9 +18,9 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import yaml
-from warren.api import certificates
 from warren.model.nodes import NodeState
 from warren.model.services import Port, ServiceSpec
+from warren.pki import certificates
 
 from tests.bench import figures
 from tests.bench.manager_latency import API_PORT

@@ -21,8 +21,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from warren.core.traffic.dns import RecordCache
+from warren.drivers.dns.protocols import ResolverConfig
 from warren.drivers.dns.unbound import Unbound
-from warren.drivers.ports import ResolverConfig
 from warren.model.assignments import ServiceTraffic
 from warren.state import maps
 

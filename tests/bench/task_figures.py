@@ -9,9 +9,9 @@ import subprocess
 import time
 from pathlib import Path
 
-from warren.drivers.ports import Instance, InstanceState
 from warren.drivers.runtime.cgroups import Hierarchy, TaskCgroups, detect
 from warren.drivers.runtime.usages import FILES, UsageReader
+from warren.model.instances import Instance, InstanceState
 
 TASKS = 50
 ROUNDS = 20

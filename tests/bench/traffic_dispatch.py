@@ -20,9 +20,9 @@ from pathlib import Path
 from typing import TypeVar
 
 from warren.api import convert, warren_pb2
-from warren.core import assignment
-from warren.core.assignment import Assignments
-from warren.core.assignment_deltas import apply_delta, reuse_unchanged
+from warren.core.assignments import assignment
+from warren.core.assignments.assignment import Assignments
+from warren.core.assignments.assignment_deltas import apply_delta, reuse_unchanged
 from warren.core.reconcile import Reconciliation
 from warren.core.tasks import endpoints
 from warren.manager.workers.encoder import AssignmentEncoder, delta_head

@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from warren.api import convert, warren_pb2
-from warren.core.assignment_deltas import apply_delta
+from warren.core.assignments.assignment_deltas import apply_delta
 from warren.core.traffic import call_counts
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.links import BorderReport, BorderTable, LinkReport

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.ports import ExecOutput, Runtime
 from warren.drivers.runtime.cni import CniNetwork
 from warren.drivers.runtime.containerd import Containerd
+from warren.drivers.runtime.protocols import ExecOutput, Runtime
 from warren.model.errors import DeadlineExceeded
 from warren.testing.fake_runtime import FakeRuntime, Program
 from xdist.remote import Producer

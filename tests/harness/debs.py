@@ -3,7 +3,7 @@
 import tempfile
 from pathlib import Path
 
-from ansible_collections.warren.core.plugins.module_utils.bundle_debs import PrivateApt
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_debs import PrivateApt
 
 from tests.harness.fleet import base, commands, locks
 

@@ -9,7 +9,7 @@ import os
 import signal
 from contextlib import suppress
 
-from warren.api import debugging
+from warren.telemetry import debugging
 
 
 def pytest_configure():

@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.api import certificates
 from warren.client import connect
 from warren.model.rollouts import RolloutState, UpdatePolicy
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
 from warren.model.volumes import VolumeSpec
+from warren.pki import certificates
 
 from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules import awx

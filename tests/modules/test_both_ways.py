@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils.warren import WarrenModule
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule
 from warren.model.services import ServiceSpec
 
 from tests.harness.in_memory.manager import InMemoryManager

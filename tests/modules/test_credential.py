@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from warren.api import certificates
+from warren.pki import certificates
 
 from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Play

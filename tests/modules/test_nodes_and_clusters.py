@@ -6,9 +6,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.api import certificates
 from warren.bootstrap import node_files
 from warren.model.nodes import NodeRole
+from warren.pki import certificates
 from warren.testing.builders import a_spec
 
 from tests.harness.in_memory.manager import InMemoryManager

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from warren.api import warren_pb2
 from warren.client import connect
-from warren.drivers.ports import ExecOutput
+from warren.drivers.runtime.protocols import ExecOutput
 from warren.model.nodes import NodeSpec
 from warren.model.secrets import ConfigSpec
 from warren.model.services import ServiceMode, ServiceSpec

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from warren.bootstrap.volume_spool import Spool
 from warren.client import connect
-from warren.drivers.ports import ExecOutput
+from warren.drivers.runtime.protocols import ExecOutput
 from warren.model.services import MountSpec, ServiceMode, ServiceSpec
 from warren.model.volumes import DataState, VolumeSpec
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from ansible_collections.warren.core.plugins.module_utils import bundle_debs
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_debs
 
 from tests.harness.fleet import base
 from tests.harness.in_memory.fixtures import endpoint, manager, start_manager

@@ -14,7 +14,7 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.cluster import heartbeats, nodes
 from warren.core.reconcile import Reconciliation
 from warren.manager.loop_monitor import IDLE_INTERVAL, EventLoopMonitor

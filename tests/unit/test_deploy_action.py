@@ -16,9 +16,9 @@ from urllib.parse import parse_qsl
 import pytest
 import yaml
 from markdown_it import MarkdownIt
-from warren.api import certificates
 from warren.client import contexts
 from warren.model.services import ServiceSpec
+from warren.pki import certificates
 
 from tests.harness.in_memory.fixtures import config_dir, manager, start_manager
 from tests.harness.in_memory.manager import InMemoryManager

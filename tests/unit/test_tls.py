@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from warren.drivers.analysis import HttpAnalysisRunner
-from warren.drivers.ports import ProbeResult
+from warren.drivers.checks.analysis import HttpAnalysisRunner
+from warren.drivers.checks.protocols import ProbeResult
 from warren.drivers.runtime.registry_client import RegistryClient
 from warren.drivers.runtime.registry_hosts import RegistryHost
 from warren.model.errors import ImageUnavailable

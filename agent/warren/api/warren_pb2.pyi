@@ -22118,7 +22118,7 @@ Global___EdgeTable: _TypeAlias = EdgeTable  # noqa: Y015
 
 @_typing.final
 class Assignment(_message.Message):
-    """The desired state of one node. core/assignment.py computes it, and the worker stores the latest
+    """The desired state of one node. core/assignments/assignment.py computes it, and the worker stores the latest
     on disk.
     """
 

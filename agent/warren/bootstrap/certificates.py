@@ -1,7 +1,7 @@
-"""Keeps the released import path of `warren.api.certificates` working."""
+"""Keeps the released import path of `warren.pki.certificates` working."""
 
-from warren.api.certificates import *  # noqa: F403 - every public name was released here
-from warren.api.certificates import CertificateSubject, ClusterCa, create_ca
+from warren.pki.certificates import *  # noqa: F403 - every public name was released here
+from warren.pki.certificates import CertificateSubject, ClusterCa, create_ca
 
 # These names were released and remain as aliases.
 Authority = ClusterCa

@@ -9,11 +9,11 @@ import secrets
 from datetime import UTC, datetime
 from ipaddress import IPv4Address
 
-from warren.api import certificates, convert
+from warren.api import convert
 from warren.bootstrap import founding, host_routes, node_files
 from warren.bootstrap.node_files import Membership, NodeCredentials
 from warren.config import Config
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.cluster import allocator
 from warren.core.federation import link_settings
 from warren.model.clusters import Cluster, ClusterSpec
@@ -21,6 +21,7 @@ from warren.model.constraints import DNS_LABEL
 from warren.model.errors import InvalidInput
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeRole, NodeSpec, NodeStatus
 from warren.model.stores import StoreEngine
+from warren.pki import certificates
 from warren.state import commands
 from warren.state.cluster import ClusterState
 from warren.state.mesh_index import MeshIndex

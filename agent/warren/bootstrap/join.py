@@ -14,7 +14,7 @@ from hashlib import sha256
 import grpc
 
 from warren import tls
-from warren.api import certificates, channels, convert, status, warren_pb2, warren_pb2_grpc
+from warren.api import channels, convert, status, warren_pb2, warren_pb2_grpc
 from warren.bootstrap import mesh_proofs, node_files, tokens
 from warren.bootstrap.create import check_host
 from warren.bootstrap.node_files import Membership, NodeCredentials
@@ -32,6 +32,7 @@ from warren.model.errors import (
 )
 from warren.model.nodes import Node, NodeDescription, NodeRole, NodeSpec
 from warren.model.services import Secret
+from warren.pki import certificates
 
 DEFAULT_PORT = 7444
 _CONNECT_TIMEOUT = timedelta(seconds=5)

@@ -19,15 +19,14 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from warren.api import certificates
-from warren.api.certificates import ClusterCa
 from warren.bootstrap import backups, founding, join, node_files
 from warren.bootstrap.create import NODE_ID_DIGITS, check_host, new_id
 from warren.bootstrap.node_files import Membership, NodeCredentials
 from warren.config import Config
-from warren.core import assignment, volume_data
+from warren.core.assignments import assignment
 from warren.core.cluster import allocator
 from warren.core.federation import lifecycle
+from warren.core.volumes import volume_data
 from warren.files import write_atomic
 from warren.model.clusters import Cluster
 from warren.model.errors import FailedPrecondition, InvalidInput, WarrenError
@@ -38,6 +37,8 @@ from warren.model.stores import StoreEngine
 from warren.model.tasks import Task, TaskState
 from warren.model.views import BackupHead
 from warren.model.volumes import Volume
+from warren.pki import certificates
+from warren.pki.certificates import ClusterCa
 from warren.state import mesh_index, versions
 from warren.state.cluster import ClusterState
 from warren.store import idempotency

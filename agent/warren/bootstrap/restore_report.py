@@ -9,8 +9,8 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from warren.client import Client
-from warren.core import volume_data
 from warren.core.images import views as image_views
+from warren.core.volumes import volume_data
 from warren.model.accesses import Access
 from warren.model.pushed_images import PushedImageView
 from warren.model.views import VolumeView

@@ -22,7 +22,7 @@ from warren.bootstrap.volume_packing import PackRequest
 from warren.bootstrap.volume_places import beside
 from warren.bootstrap.volume_spool import Spool
 from warren.config import Config
-from warren.drivers import volume_fills, volume_records
+from warren.drivers.volumes import volume_fills, volume_records
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.store.archives import Seal
 

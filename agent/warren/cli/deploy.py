@@ -70,7 +70,8 @@ def route_line(applied: RouteApplied) -> str:
 
 def wait_and_report(options: Options, client: "Client", applied: Sequence[ServiceApplied]) -> int:
     """Waits for the applied services, unless `--detach` is set, and prints the results."""
-    from warren.client import reports, rollouts
+    from warren.client import rollouts
+    from warren.reports import service_reports
 
     for each in applied:
         _print_warnings(each.warnings)  # First, so that they appear with any format or outcome.
@@ -94,13 +95,15 @@ def wait_and_report(options: Options, client: "Client", applied: Sequence[Servic
             views.append(view)
     print_route_problems(options, client, applied)
     if options.output != "table":
-        return common.show_data(options, [reports.service(view) for view in views])
+        return common.show_data(options, [service_reports.service(view) for view in views])
     for each, view in zip(applied, views, strict=True):
         result = result_status(each)
         live = view.rollout if view.rollout and view.rollout.rollout.live else None
         running = live.served if live is not None else view.status.running
-        status, schedule = view.status, reports.schedule_of(each.after)
-        counts = reports.task_summary(running, status.desired, status.complete, schedule=schedule)
+        status, schedule = view.status, service_reports.schedule_of(each.after)
+        counts = service_reports.task_summary(
+            running, status.desired, status.complete, schedule=schedule
+        )
         print(f"{each.after.name}: {result}, revision {view.service.revision}, {counts}")
         if live is not None:
             common.print_stderr(rollout_text.line(live))
@@ -112,7 +115,7 @@ def print_route_problems(
     options: Options, client: "Client", applied: Sequence[ServiceApplied | RouteApplied]
 ) -> None:
     """Waits until edge nodes have applied the changed routes, and prints any route problems."""
-    from warren.client import route_waits
+    from warren.client.readiness import route_waits
 
     _print_admission_warnings([each for each in applied if isinstance(each, RouteApplied)])
     ids = frozenset() if options.detach else route_waits.changed(applied)
@@ -161,23 +164,23 @@ def dry_run(options: Options, response: ServiceApplied) -> int:
 
 def plan_data(response: ServiceApplied) -> dict[str, Any]:
     """Returns the plan for a service as plain data."""
-    from warren.client import reports
+    from warren.reports import rollout_reports
 
     rollout = response.rollout_plan
     return {
         "name": response.after.name,
         **change_data(response),
         "plan": list(response.plan),
-        "rollout_plan": reports.rollout_plan(rollout) if rollout is not None else None,
+        "rollout_plan": rollout_reports.rollout_plan(rollout) if rollout is not None else None,
         **({"warnings": list(response.warnings)} if response.warnings else {}),
     }
 
 
 def change_data(response: Any) -> dict[str, Any]:
     """Returns the changes to any applied object as plain data."""
-    from warren.client import reports
+    from warren.reports import change_reports
 
-    return {"changed": response.changed, "changes": reports.changes(response.changes)}
+    return {"changed": response.changed, "changes": change_reports.changes(response.changes)}
 
 
 def notes_data(response: ImportApplied | AdmissionPolicyApplied) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from warren.model.secrets import FileImportState
 
 if TYPE_CHECKING:
     from warren.client import Client
-    from warren.client.imported_files import A
+    from warren.client.readiness.imported_files import A
     from warren.model.views import ConfigView, RolloutView, SecretView
 
 HEADERS = ("NAME", "VERSION", "VERSIONS", "UPDATED", "SERVICES")
@@ -143,7 +143,7 @@ def _sharing(options: Options, name: str) -> dict[str, Any]:
 
 def report(options: Options, applied: "A", get: "Callable[[str], SecretView | ConfigView]") -> int:
     """Prints the result and its warnings, once an imported file's first version has arrived."""
-    from warren.client import imported_files
+    from warren.client.readiness import imported_files
 
     if not options.dry_run and not options.detach:
         applied = imported_files.wait_first_version(applied, get, options.wait_timeout)

@@ -5,7 +5,6 @@ Their fields are matched by name with those of the protobuf messages.
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
 
 from warren.model.admission import AdmissionPolicyApplied
 from warren.model.clusters import ClusterSpec
@@ -17,6 +16,7 @@ from warren.model.nodes import NodeSpec, PinnedService
 from warren.model.provenance import ManifestKeys, Provenance
 from warren.model.route_views import RouteApplied
 from warren.model.views import Change, ConfigApplied, SecretApplied, ServiceApplied, VolumeApplied
+from warren.model.views import LogLine as LogLine
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -119,20 +119,6 @@ class LeaseReleased:
     changed: bool
     unfinished: tuple[str, ...] = ()
     """The nodes that are still drained or down. The lease is not free until they are back."""
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class LogLine:
-    """A line of task output, without its newline."""
-
-    task_id: str
-    time: datetime
-    stderr: bool
-    line: bytes
-    revision: int = 0
-    """The task's revision, or 0 if the manager runs an older release."""
-    notice: str = ""
-    """A message from the manager. If it is set, this object is not a line of task output."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -16,33 +16,33 @@ from typing import Any, TypeVar
 import grpc
 
 from warren.api import channels, context_fingerprint, convert, request_versions, status, warren_pb2
-from warren.client import answers, diagnosis, mesh_reports, origins, renewal
-from warren.client.access_calls import AccessCalls
-from warren.client.admission_calls import AdmissionCalls
-from warren.client.attempts import Attempts, never_sent
+from warren.client import answers, diagnosis, origins, renewal
 from warren.client.bookmarks import START, Bookmark
+from warren.client.calls.access_calls import AccessCalls
+from warren.client.calls.admission_calls import AdmissionCalls
+from warren.client.calls.attempts import Attempts, never_sent
+from warren.client.calls.custom_resource_calls import CustomResourceCalls
+from warren.client.calls.declaration_calls import DeclarationCalls
+from warren.client.calls.identity_calls import IdentityCalls
+from warren.client.calls.image_calls import ImageCalls
+from warren.client.calls.import_calls import ImportCalls
+from warren.client.calls.job_calls import JobCalls
+from warren.client.calls.lease_calls import LeaseCalls
+from warren.client.calls.node_calls import NodeCalls
+from warren.client.calls.node_check_calls import NodeCheckCalls
+from warren.client.calls.peering_calls import PeeringCalls
+from warren.client.calls.pushed_image_calls import PushedImageCalls
+from warren.client.calls.ranking_calls import RankingCalls
+from warren.client.calls.rollout_calls import RolloutCalls
+from warren.client.calls.route_calls import RouteCalls
+from warren.client.calls.secret_calls import SecretCalls
+from warren.client.calls.store_calls import StoreCalls
+from warren.client.calls.stub import ControlStub
+from warren.client.calls.task_calls import TaskCalls
+from warren.client.calls.usage_calls import UsageCalls
+from warren.client.calls.volume_calls import VolumeCalls
 from warren.client.commands import RunningCommand
 from warren.client.connection import Connection, ConnectionOptions, resolve
-from warren.client.custom_resource_calls import CustomResourceCalls
-from warren.client.declaration_calls import DeclarationCalls
-from warren.client.identity_calls import IdentityCalls
-from warren.client.image_calls import ImageCalls
-from warren.client.import_calls import ImportCalls
-from warren.client.job_calls import JobCalls
-from warren.client.lease_calls import LeaseCalls
-from warren.client.node_calls import NodeCalls
-from warren.client.node_check_calls import NodeCheckCalls
-from warren.client.peering_calls import PeeringCalls
-from warren.client.pushed_image_calls import PushedImageCalls
-from warren.client.ranking_calls import RankingCalls
-from warren.client.rollout_calls import RolloutCalls
-from warren.client.route_calls import RouteCalls
-from warren.client.secret_calls import SecretCalls
-from warren.client.store_calls import StoreCalls
-from warren.client.stub import ControlStub
-from warren.client.task_calls import TaskCalls
-from warren.client.usage_calls import UsageCalls
-from warren.client.volume_calls import VolumeCalls
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import DeadlineExceeded, Unavailable, WarrenError
 from warren.model.events import Event
@@ -56,6 +56,7 @@ from warren.model.views import (
     ServiceApplied,
     ServiceView,
 )
+from warren.reports import mesh_reports
 
 T = TypeVar("T")
 

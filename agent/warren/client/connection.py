@@ -112,7 +112,7 @@ def _from_environment(wanted: ConnectionOptions) -> Connection | None:
 
 
 def _is_ca_of(cluster: str, certificate: str) -> bool:
-    """Checks the certificate's common name against the one that `api/certificates.py` gives a
+    """Checks the certificate's common name against the one that `pki/certificates.py` gives a
     CA.
     """
     from cryptography import x509

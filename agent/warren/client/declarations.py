@@ -10,12 +10,13 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from warren.client import reports, stacks, volumes
+from warren.client import stacks, volumes
 from warren.client.answers import DeclarationApplied
 from warren.model.declarations import PrunedObject, name_of
 from warren.model.errors import Conflict, FailedPrecondition, WarrenError
 from warren.model.provenance import ObjectKind, Provenance
 from warren.model.records import replace
+from warren.reports import change_reports
 
 if TYPE_CHECKING:
     from warren.client import Client
@@ -101,7 +102,7 @@ def drift(applied: DeclarationApplied) -> list[dict[str, Any]]:
         {
             "object": str(each),
             "problem": "is not there" if each.answer.before is None else "differs",
-            "changes": reports.changes(each.answer.changes),
+            "changes": change_reports.changes(each.answer.changes),
             **provenance(each.provenance),
         }
         for each in outcomes(applied)

@@ -22,7 +22,7 @@ def issue(
     client: "Client", user: str, *, role: AccessRole, valid: timedelta, controls: Sequence[str] = ()
 ) -> Context:
     """Issues a new credential for a user and returns it as a context."""
-    from warren.api import certificates
+    from warren.pki import certificates
 
     key = certificates.new_key()
     request = certificates.signing_request(key, user)
@@ -59,7 +59,7 @@ def access_in(file: Path, accesses: Iterable[Access]) -> Access | None:
         return None
     if not context.renew_at or datetime.now(UTC) >= datetime.fromisoformat(context.renew_at):
         return None
-    from warren.api import certificates
+    from warren.pki import certificates
 
     wanted = certificates.subject_of(context.client_cert).access
     return next((access for access in accesses if access.id == wanted), None)

@@ -1,4 +1,4 @@
-"""Redacts possible secrets from reports (see `reports.py`) and text. It performs no I/O.
+"""Redacts possible secrets from reports and text. It performs no I/O.
 
 Every value is redacted unless its key is on an allowlist, so a new field stays redacted until
 someone has reviewed it. A redacted value is also removed from free text, such as logs, where it may

@@ -32,7 +32,7 @@ class _RenewableClient(Protocol):
 
 def due(certificate: str) -> str:
     """Returns the `renew_at` value for a certificate, or "" if it has no credential record."""
-    from warren.api import certificates
+    from warren.pki import certificates
 
     is_renewable = certificates.subject_of(certificate).access
     return certificates.renew_at(certificate).isoformat() if is_renewable else ""
@@ -73,7 +73,7 @@ def renew(client: _RenewableClient, now: datetime | None = None) -> bool:
         is_due = datetime.fromisoformat(context.renew_at) <= (now or datetime.now(UTC))
         if not is_due and client.mark in ("", context.mark):
             return False
-        from warren.api import certificates
+        from warren.pki import certificates
 
         key = Secret(context.client_key)
         renewed = client.renew_access(certificates.signing_request(key, name))

@@ -9,13 +9,15 @@ from datetime import timedelta
 from typing import Any
 
 from warren.client import last_lines as task_lines
-from warren.client import reports, watching
+from warren.client import watching
 from warren.client.client import Client
 from warren.model.errors import WaitFailed
 from warren.model.jobs import RunState
 from warren.model.tasks import Task, TaskState
 from warren.model.units import format_duration
 from warren.model.views import RunView
+from warren.reports.run_reports import report as report
+from warren.reports.run_reports import seconds as seconds
 
 Progress = Callable[[RunView], None]
 
@@ -95,42 +97,6 @@ def progress(view: RunView) -> str:
     if run.failures:
         parts.append(f"{run.failures} failure{'' if run.failures == 1 else 's'}")
     return ", ".join(parts)
-
-
-def seconds(view: RunView) -> float | None:
-    """Returns the run's duration in seconds, or None while it is still active."""
-    run = view.run
-    return None if run.ended_at is None else (run.ended_at - run.started_at).total_seconds()
-
-
-def report(view: RunView) -> dict[str, Any]:
-    """Returns a run as plain data, for `-o json` and for the results of Ansible modules."""
-    run = view.run
-    return {
-        "job": view.service,
-        "number": run.number,
-        "state": run.state.value,
-        "ended": not run.live,
-        "reason": run.reason,
-        "exit_code": run.exit_code,
-        "last_log": run.last_log,
-        "revision": run.revision,
-        "env": dict(run.env),
-        "args": list(run.args),
-        "scheduled_at": reports.time_text(run.scheduled_at) if run.scheduled_at else None,
-        "started_at": reports.time_text(run.started_at),
-        "started_by": run.started_by,
-        "ended_at": reports.time_text(run.ended_at) if run.ended_at else None,
-        "seconds": seconds(view),
-        "completions": run.policy.completions,
-        "successes": run.successes,
-        "failures": run.failures,
-        "running": view.running,
-        "waiting_for": view.waiting_for,
-        "tasks": [
-            reports.task(task, node) for task, node in zip(view.tasks, view.node_names, strict=True)
-        ],
-    }
 
 
 def _failure_relevance(task: Task) -> tuple[bool, Any]:

@@ -7,7 +7,6 @@ same.
 
 from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
@@ -16,34 +15,13 @@ from warren.model.declarations import Declaration, Ownership, PrunedObject
 from warren.model.errors import NotFound
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.views import ServiceView
+from warren.reports.stack_reports import Stack as Stack
+from warren.reports.stack_reports import named as named
+from warren.reports.stack_reports import of_services as of_services
+from warren.reports.stack_reports import owner_of as owner_of
 
 if TYPE_CHECKING:
     from warren.client import Client
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Stack:
-    """A stack and its services."""
-
-    name: str
-    services: tuple[ServiceView, ...]
-
-
-def of_services(views: Iterable[ServiceView]) -> tuple[Stack, ...]:
-    """Groups services into stacks, sorted by name."""
-    found: dict[str, list[ServiceView]] = {}
-    for view in views:
-        for name in {view.service.spec.stack, owner_of(view)} - {""}:
-            found.setdefault(name, []).append(view)
-    return tuple(Stack(name=name, services=tuple(found[name])) for name in sorted(found))
-
-
-def named(views: Iterable[ServiceView], name: str) -> Stack:
-    """Returns the named stack. Raises NotFound if no service belongs to it."""
-    for stack in of_services(views):
-        if stack.name == name:
-            return stack
-    raise NotFound(f"stack {name} not found")
 
 
 def read(client: "Client", name: str, *, stale: bool = False) -> Stack:
@@ -56,12 +34,6 @@ def read(client: "Client", name: str, *, stale: bool = False) -> Stack:
         with suppress(NotFound):  # The service was removed in the meantime.
             views.append(client.get_service(each.service.spec.name, stale=stale))
     return named(views, name)
-
-
-def owner_of(view: ServiceView) -> str:
-    """Returns the owner of the declaration that contains the service, or "" if it has none."""
-    provenance = view.service.provenance
-    return provenance.owner if provenance is not None else ""
 
 
 def remove(

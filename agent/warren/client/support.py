@@ -19,18 +19,24 @@ from typing import Any
 
 import warren
 from warren import config
-from warren.client import (
-    admission_reports,
-    custom_resource_reports,
-    daemon_pages,
-    import_reports,
-    peering_reports,
-    ranking_reports,
-    redaction,
-    reports,
-)
+from warren.client import daemon_pages, redaction
 from warren.client.client import Client
 from warren.model.errors import AlreadyExists, FailedPrecondition, WarrenError
+from warren.reports import (
+    admission_reports,
+    change_reports,
+    cluster_reports,
+    custom_resource_reports,
+    file_reports,
+    import_reports,
+    node_reports,
+    peering_reports,
+    ranking_reports,
+    rollout_reports,
+    route_reports,
+    service_reports,
+    volume_reports,
+)
 
 LOG_LINES_MAX = 50_000
 
@@ -67,12 +73,14 @@ class Bundle:
 
 def _services(source: Source) -> Any:
     views = source.client.list_services(stale=True)
-    return [{**reports.service(view), "tasks": reports.tasks(view)} for view in views]
+    return [
+        {**service_reports.service(view), "tasks": service_reports.tasks(view)} for view in views
+    ]
 
 
 def _configs(source: Source) -> Any:
     return [
-        {key: value for key, value in reports.config(view).items() if key != "data"}
+        {key: value for key, value in file_reports.config(view).items() if key != "data"}
         for view in source.client.list_configs(stale=True)
     ]
 
@@ -119,17 +127,19 @@ PARTS = (
     Part(
         name="cluster/info.json",
         about="managers, their log status and cluster settings",
-        make=lambda source: reports.cluster(source.client.get_cluster(stale=True, members=True)),
+        make=lambda source: cluster_reports.cluster(
+            source.client.get_cluster(stale=True, members=True)
+        ),
     ),
     Part(
         name="cluster/store.json",
         about="the status of the storage engine, without credentials",
-        make=lambda source: reports.store(source.client.get_store()),
+        make=lambda source: cluster_reports.store(source.client.get_store()),
     ),
     Part(
         name="cluster/nodes.json",
         about="nodes, with their versions and state",
-        make=lambda source: [reports.node(v) for v in source.client.list_nodes(stale=True)],
+        make=lambda source: [node_reports.node(v) for v in source.client.list_nodes(stale=True)],
     ),
     Part(
         name="cluster/services.json",
@@ -139,17 +149,21 @@ PARTS = (
     Part(
         name="cluster/rollouts.json",
         about="the latest rollouts",
-        make=lambda source: [reports.rollout(v) for v in source.client.list_rollouts(stale=True)],
+        make=lambda source: [
+            rollout_reports.rollout(v) for v in source.client.list_rollouts(stale=True)
+        ],
     ),
     Part(
         name="cluster/volumes.json",
         about="volumes, without their options",
-        make=lambda source: [reports.volume(v) for v in source.client.list_volumes(stale=True)],
+        make=lambda source: [
+            volume_reports.volume(v) for v in source.client.list_volumes(stale=True)
+        ],
     ),
     Part(
         name="cluster/routes.json",
         about="ingress routes",
-        make=lambda source: [reports.route(v) for v in source.client.list_routes(stale=True)],
+        make=lambda source: [route_reports.route(v) for v in source.client.list_routes(stale=True)],
     ),
     Part(
         name="cluster/peerings.json",
@@ -198,7 +212,9 @@ PARTS = (
     Part(
         name="cluster/secrets.json",
         about="names and versions of secrets, without values",
-        make=lambda source: [reports.secret(v) for v in source.client.list_secrets(stale=True)],
+        make=lambda source: [
+            file_reports.secret(v) for v in source.client.list_secrets(stale=True)
+        ],
     ),
     Part(
         name="cluster/configs.json",
@@ -208,7 +224,9 @@ PARTS = (
     Part(
         name="cluster/events.json",
         about="recent events",
-        make=lambda source: [reports.event(e) for e in source.client.events(since=source.since)],
+        make=lambda source: [
+            change_reports.event(e) for e in source.client.events(since=source.since)
+        ],
     ),
     Part(name="cluster/audit.jsonl", about="the audit trail", make=_audit),
     Part(name="host/versions.json", about="software versions on this host", make=_versions),

@@ -15,25 +15,19 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from warren.core import (
-    decisions,
-    dependencies,
-    image_volumes,
-    orchestrator,
-    rankings,
-    reaper,
-    volume_holds,
-)
+from warren.core.base import decisions
+from warren.core.base.decisions import Decision, Steps, merge_decisions, truncate
+from warren.core.base.image_pulls import PullResults
+from warren.core.base.index import TasksByService
 from warren.core.cluster import mesh, nodes
-from warren.core.decisions import Decision, Steps, merge_decisions, truncate
-from warren.core.image_pulls import PullResults
-from warren.core.index import TasksByService
 from warren.core.jobs import cron, runs
-from warren.core.placement import eligibility, loads, scheduler
+from warren.core.placement import dependencies, eligibility, loads, rankings, scheduler
 from warren.core.rollouts import rollout
 from warren.core.rollouts.prepull import PrepullStatus
+from warren.core.services import orchestrator, reaper, volume_holds
 from warren.core.traffic import drain, vips
 from warren.core.volume_moves import phases as volume_moves
+from warren.core.volumes import image_volumes
 from warren.core.work_queue import SessionFacts, WorkQueue
 from warren.model.tasks import Task
 from warren.state.apply import apply

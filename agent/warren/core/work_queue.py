@@ -24,12 +24,12 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from operator import attrgetter
 
-from warren.core import image_volumes, rankings
-from warren.core.decisions import Decision
-from warren.core.federation import files
-from warren.core.image_pulls import PullResults
-from warren.core.placement import eligibility, loads
+from warren.core.base import imported_files
+from warren.core.base.decisions import Decision
+from warren.core.base.image_pulls import PullResults
+from warren.core.placement import eligibility, loads, rankings
 from warren.core.rollouts.prepull import PrepullStatus
+from warren.core.volumes import image_volumes
 from warren.model.nodes import Node
 from warren.model.services import Service, SlotOrder
 from warren.model.tasks import Task
@@ -111,7 +111,7 @@ class WorkQueue:
             *self._affected_by_nodes(before, state),
         ]
         shared = ("cluster", "services", "nodes", "volumes", "imports")
-        is_affected = uses_capacity or files.affects_waiting_tasks(before, state)
+        is_affected = uses_capacity or imported_files.affects_waiting_tasks(before, state)
         if is_affected or any(getattr(before, n) is not getattr(state, n) for n in shared):
             names += self._unsteady
             self.scheduled = None

@@ -1,1 +1,1 @@
-"""Performs the agent's I/O. Each driver wraps one technology behind a protocol in `ports.py`."""
+"""Performs the agent's I/O. Each driver wraps one technology behind a protocol."""

@@ -11,7 +11,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from warren.api.exposition import Metric, Sample, metric_family
 from warren.core.admission import findings, holds, subjects
 from warren.core.admission.findings import Finding
 from warren.core.admission.subjects import Subject
@@ -21,6 +20,7 @@ from warren.model.errors import FailedPrecondition
 from warren.model.webhooks import WebhookCall, WebhookChange, WebhookVerdict
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command
+from warren.telemetry.exposition import Metric, Sample, metric_family
 
 _is_loaded = False
 

@@ -13,7 +13,7 @@ from urllib.parse import quote, unquote
 
 import grpc
 
-from warren.api import certificates, status
+from warren.api import status
 from warren.api.methods import MANAGER, OPERATOR, PEER, WORKER, Method
 from warren.model import provenance
 from warren.model.accesses import id_before
@@ -21,6 +21,7 @@ from warren.model.errors import PermissionDenied, Unauthenticated, Unavailable
 from warren.model.links import PeeringRole
 from warren.model.nodes import NodeRole
 from warren.model.peerings import Peering
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 
 FORWARDED_KEY = "warren-forwarded-for"

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable, Mapping
 
-from warren.api.exposition import Metric, Sample, metric_family
 from warren.model.autoscaling import AutoscaleStatus
 from warren.state.cluster import ClusterState
+from warren.telemetry.exposition import Metric, Sample, metric_family
 
 
 def of_services(state: ClusterState, statuses: Mapping[str, AutoscaleStatus]) -> tuple[Metric, ...]:

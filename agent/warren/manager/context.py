@@ -14,10 +14,10 @@ from warren.api import channels
 from warren.bootstrap.create import new_id
 from warren.bootstrap.node_files import Membership
 from warren.config import Config
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.cluster import addresses
 from warren.core.cluster.managers import ManagerSet
-from warren.drivers import own_addresses
+from warren.drivers.host import own_addresses
 from warren.manager.admission import AdmissionCounts
 from warren.manager.federation.peers import PeerClusters
 from warren.manager.planning import PlanExecutor

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from itertools import takewhile
 from typing import NamedTuple
 
-from warren.core import events
+from warren.core.views import events
 from warren.manager.context import ManagerContext
 from warren.model.errors import WarrenError
 from warren.model.events import Event, EventKind

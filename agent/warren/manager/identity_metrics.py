@@ -3,11 +3,11 @@
 from collections import Counter
 from datetime import datetime
 
-from warren.api import identity_certificates
-from warren.api.exposition import Metric, Sample, metric_family
 from warren.core.cluster import identity_rotation, identity_views
 from warren.core.cluster.identity_rotation import Reports
+from warren.pki import identity_certificates
 from warren.state.cluster import ClusterState
+from warren.telemetry.exposition import Metric, Sample, metric_family
 
 
 def of_cluster(state: ClusterState, reports: Reports, now: datetime) -> tuple[Metric, ...]:

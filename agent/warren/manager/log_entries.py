@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from warren.api import convert
-from warren.core import decisions
+from warren.core.base import decisions
 from warren.model.errors import FailedPrecondition
 from warren.state.commands import Batch, Command
 from warren.store.log import COMMAND_BYTES_MAX

@@ -11,7 +11,7 @@ import time
 from bisect import bisect_left
 from collections.abc import Callable
 
-from warren.api import exposition
+from warren.telemetry import exposition
 
 logger = logging.getLogger(__name__)
 

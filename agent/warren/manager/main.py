@@ -15,20 +15,21 @@ from pathlib import Path
 
 from warren import config as configuration
 from warren import crashes, daemon_log
-from warren.api import certificates, debugging
 from warren.bootstrap import demotion, node_files, recover
 from warren.bootstrap.engines import HostEngines
 from warren.bootstrap.node_files import Membership
 from warren.config import Config
 from warren.crashes import EX_CONFIG as EX_CONFIG
-from warren.drivers import systemd
+from warren.drivers.host import systemd
 from warren.manager.context import ManagerContext
 from warren.manager.manager import Manager
 from warren.model.errors import FailedPrecondition, Unavailable, WarrenError
 from warren.model.nodes import NodeRole
+from warren.pki import certificates
 from warren.store.audit_file import AuditFile
 from warren.store.movable import MovableLog
 from warren.store.store import Store
+from warren.telemetry import debugging
 
 logger = logging.getLogger("warren.manager")
 

@@ -8,11 +8,10 @@ from datetime import timedelta
 from functools import partial
 
 import warren
-from warren.api import certificates, exposition, methods
-from warren.api.metrics_server import MetricsServer
+from warren.api import methods
 from warren.bootstrap import demotion, node_files
-from warren.drivers.analysis import HttpAnalysisRunner
-from warren.drivers.ports import AnalysisRunner
+from warren.drivers.checks.analysis import HttpAnalysisRunner
+from warren.drivers.checks.protocols import AnalysisRunner
 from warren.manager import identity_metrics, metrics
 from warren.manager.api import ca, identities
 from warren.manager.api.command_streams import StreamRelays
@@ -56,6 +55,9 @@ from warren.manager.workers.metrics import session_metrics
 from warren.manager.workers.reports import StatusBatcher
 from warren.manager.workers.sessions import Sessions
 from warren.model.errors import WarrenError
+from warren.pki import certificates
+from warren.telemetry import exposition
+from warren.telemetry.metrics_server import MetricsServer
 
 logger = logging.getLogger(__name__)
 

@@ -7,8 +7,6 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 
-from warren.api import exposition
-from warren.api.exposition import Metric, Sample, counter, gauge, metric_family
 from warren.core.certificates import renewal
 from warren.core.cluster import capacity
 from warren.core.images import views as image_views
@@ -23,6 +21,8 @@ from warren.model.stores import EtcdView
 from warren.model.tasks import DesiredState, TaskState
 from warren.state.cluster import ClusterState
 from warren.store.log import LogMetrics, LogStatus
+from warren.telemetry import exposition
+from warren.telemetry.exposition import Metric, Sample, counter, gauge, metric_family
 
 
 def manager_metrics(

@@ -1,8 +1,8 @@
 """Computes the Prometheus metrics of rankings. A cluster without any has no samples."""
 
-from warren.api.exposition import Metric, Sample, metric_family
 from warren.core.placement import ranking_filters
 from warren.state.cluster import ClusterState
+from warren.telemetry.exposition import Metric, Sample, metric_family
 
 
 def of_cluster(state: ClusterState) -> tuple[Metric, ...]:

@@ -1,7 +1,7 @@
 """Calls the validating webhooks of one API call, all at once.
 
 Only a user's write waits here, and it must hold no lock while it does. No control loop calls a
-webhook. `core/webhooks.py` makes the decisions, and a `WebhookSender` sends the requests.
+webhook. `core/admission/webhooks.py` makes the decisions, and a `WebhookSender` sends the requests.
 """
 
 import asyncio
@@ -11,16 +11,16 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 
-from warren.api.exposition import Metric, Sample, metric_family
-from warren.core import webhooks
-from warren.drivers.ports import WebhookSender
-from warren.drivers.webhooks import HttpWebhookSender
+from warren.core.admission import webhooks
+from warren.drivers.outbound.protocols import WebhookSender
+from warren.drivers.outbound.webhooks import HttpWebhookSender
 from warren.manager.time_slices import map_sliced
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.webhooks import DEFAULT_TIMEOUT, WebhookCall, WebhookResponse, WebhookVerdict
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetWebhookProblem
 from warren.store.store import Store
+from warren.telemetry.exposition import Metric, Sample, metric_family
 
 logger = logging.getLogger(__name__)
 

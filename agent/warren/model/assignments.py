@@ -1,7 +1,7 @@
 """Defines the assignment that the leader sends to a node: its tasks, peers and service traffic.
 
-`core/assignment.py` computes it, `manager/workers/dispatcher.py` sends it, and the worker stores it
-on disk.
+`core/assignments/assignment.py` computes it, `manager/workers/dispatcher.py` sends it, and the
+worker stores it on disk.
 """
 
 from collections.abc import Mapping

@@ -1,7 +1,7 @@
 """Defines which clients may connect to a node's tasks and published ports.
 
 `core/traffic/network_policy.py` computes the rules from the node's assignment, and
-`drivers/guard.py` enforces them.
+`drivers/firewall/guard.py` enforces them.
 """
 
 from dataclasses import dataclass

@@ -1,6 +1,6 @@
 """Defines `depends_on`: the services that must be up before a service's tasks start.
 
-The conditions have the same names as in Compose. `core/dependencies.py` evaluates them.
+The conditions have the same names as in Compose. `core/placement/dependencies.py` evaluates them.
 """
 
 from collections.abc import Mapping

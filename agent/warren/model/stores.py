@@ -4,6 +4,9 @@ from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum
 
+MOVE_TIMEOUT = timedelta(minutes=2)
+"""The time that a client waits for a move between engines."""
+
 
 class StoreEngine(Enum):
     """The engines that can hold the replicated log."""

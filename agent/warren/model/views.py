@@ -1,6 +1,6 @@
 """Defines the API's responses: stored objects together with derived status.
 
-The managers compute views on each read (`core/views.py`) and never store them.
+The managers compute views on each read (`core/views/object_views.py`) and never store them.
 """
 
 from collections.abc import Mapping
@@ -694,3 +694,17 @@ class BackupHead:
     """The newest command set version that the manager which made the backup supported."""
     warren: str
     """The Warren version of that manager."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LogLine:
+    """A line of task output, without its newline."""
+
+    task_id: str
+    time: datetime
+    stderr: bool
+    line: bytes
+    revision: int = 0
+    """The task's revision, or 0 if the manager runs an older release."""
+    notice: str = ""
+    """A message from the manager. If it is set, this object is not a line of task output."""

@@ -1,7 +1,7 @@
 """Defines validating webhooks: the settings that users write, and the calls and their verdicts.
 
 A webhook belongs to an admission policy. The request and response formats are in
-`core/webhooks.py`.
+`core/admission/webhooks.py`.
 """
 
 import re

@@ -11,8 +11,8 @@ from collections.abc import AsyncIterator, Awaitable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from warren.core import volume_drivers
-from warren.drivers.volume_drivers import programs
+from warren.core.volumes import volume_drivers
+from warren.drivers.volumes.custom import programs
 from warren.model.errors import WarrenError
 from warren.model.volume_drivers import SIZE, DriverTraits, parse_size
 from warren.model.volumes import Volume, VolumeSpec, VolumeUsage

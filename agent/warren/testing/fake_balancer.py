@@ -1,13 +1,14 @@
-"""Provides an in-memory `ports.Balancer` for tests."""
+"""Provides an in-memory `Balancer` for tests."""
 
 from collections import deque
 from collections.abc import Mapping
 from ipaddress import IPv4Address, IPv4Network
 
-from warren.drivers.ports import BalancerConfig, HeldPort
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.model import failover, port_spans
 from warren.model.assignments import Endpoint, PinnedSources, ServiceTraffic
 from warren.model.errors import WarrenError
+from warren.model.nodes import HeldPort
 from warren.model.services import Port, PortMode, Protocol
 
 

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from datetime import timedelta
 
 from warren.drivers.border import peers
-from warren.drivers.border.protocol import BorderConfig
+from warren.drivers.border.protocols import BorderConfig
 from warren.model.errors import PartlyApplied, WarrenError
 from warren.model.links import BorderLink
 from warren.testing.builders import a_mesh_key

@@ -17,9 +17,10 @@ from subprocess import DEVNULL
 
 from warren.copying import accounts, roots
 from warren.copying.roots import ContainerRoot
-from warren.drivers.ports import CommandRequest, Instance
 from warren.drivers.runtime import fifos, processes
+from warren.drivers.runtime.protocols import CommandRequest
 from warren.model.errors import DriverError, WarrenError
+from warren.model.instances import Instance
 
 
 class FakeCommands:

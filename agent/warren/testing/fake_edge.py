@@ -5,7 +5,7 @@ from collections import Counter, deque
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Address, IPv4Network
 
-from warren.drivers.ports import IngressReport, IngressStats, RouteStats
+from warren.drivers.edge.protocols import IngressReport, IngressStats, RouteStats
 from warren.model.errors import WarrenError
 from warren.model.ingress import NEW, ProxyConfig, RouteMode, Server, Site, TrafficSplit
 

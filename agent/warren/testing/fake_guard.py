@@ -1,9 +1,9 @@
-"""Provides an in-memory `ports.Guard` for tests."""
+"""Provides an in-memory `Guard` for tests."""
 
 from collections import Counter, deque
 from ipaddress import IPv4Address, IPv4Network
 
-from warren.drivers.ports import DropCounts, GuardConfig
+from warren.drivers.firewall.protocols import DropCounts, GuardConfig
 from warren.model.callers import Callers
 from warren.model.errors import WarrenError
 from warren.model.proxies import INBOUND_PORT

@@ -8,11 +8,10 @@ count as imported.
 import asyncio
 from collections import defaultdict
 
-from warren.drivers.ports import DiskSpace, HostImage
 from warren.drivers.runtime import image_platforms
 from warren.model.errors import CredentialsRefused, ImageUnavailable
 from warren.model.image_names import full_name, registry_of, repository_of
-from warren.model.images import ImageFindings
+from warren.model.images import DiskSpace, HostImage, ImageFindings
 from warren.model.services import RegistryAuth
 from warren.testing.fake_runtime import FakeRuntime, digest_of
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 from datetime import datetime
 from hashlib import sha256
 
-from warren.drivers.ports import MeshConfig, PeerStatus
 from warren.drivers.wireguard.peers import DevicePeer, acceptable, allowed_ips
+from warren.drivers.wireguard.protocols import MeshConfig, PeerStatus
 from warren.model.errors import DriverError, WarrenError
 
 

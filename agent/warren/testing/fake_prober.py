@@ -8,9 +8,11 @@ import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from warren.drivers import probe_messages as texts
-from warren.drivers.ports import ExecOutput, Instance, ProbeResult
+from warren.drivers.checks import probe_messages as texts
+from warren.drivers.checks.protocols import ProbeResult
+from warren.drivers.runtime.protocols import ExecOutput
 from warren.model.errors import DeadlineExceeded, RuntimeUnavailable, WarrenError
+from warren.model.instances import Instance
 from warren.model.services import HealthCheck, HttpCheck
 
 

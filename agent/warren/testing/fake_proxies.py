@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable
 from pathlib import Path
 
-from warren.drivers.ports import Mount
+from warren.drivers.host.protocols import Mount
 from warren.drivers.proxy import config
 from warren.model.errors import ProxyUnreachable, WarrenError
 from warren.model.proxy_plans import DesiredProxy

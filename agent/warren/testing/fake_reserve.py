@@ -1,4 +1,4 @@
-"""Provides an in-memory `ports.SandboxReserve` for tests. It passes the contract tests."""
+"""Provides an in-memory `SandboxReserve` for tests. It passes the contract tests."""
 
 import asyncio
 

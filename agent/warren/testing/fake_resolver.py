@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Mapping
 
-from warren.drivers.ports import ResolverConfig
+from warren.drivers.dns.protocols import ResolverConfig
 from warren.model.errors import WarrenError
 
 NXDOMAIN = None

@@ -12,8 +12,8 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from ipaddress import IPv4Network
 
-from warren.drivers.ports import ExecOutput, Instance, InstanceState, StartRequest
 from warren.drivers.runtime import image_platforms
+from warren.drivers.runtime.protocols import ExecOutput, StartRequest
 from warren.model.errors import (
     CredentialsRefused,
     DeadlineExceeded,
@@ -22,6 +22,7 @@ from warren.model.errors import (
     RuntimeUnavailable,
     WarrenError,
 )
+from warren.model.instances import Instance, InstanceState
 from warren.model.services import NetworkMode, PullPolicy, RegistryAuth, TaskTemplate
 from warren.model.tasks import Task
 from warren.model.usages import Usage

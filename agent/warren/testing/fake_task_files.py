@@ -1,9 +1,10 @@
-"""Provides an in-memory `ports.TaskFiles` for tests. It passes the contract tests."""
+"""Provides an in-memory `TaskFiles` for tests. It passes the contract tests."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from warren.drivers.ports import Mount, PlacedFile
+from warren.drivers.files.protocols import PlacedFile
+from warren.drivers.host.protocols import Mount
 from warren.model import identities
 from warren.model.identities import KeyAccess, StoredIdentity, TaskIdentity
 from warren.model.secrets import SECRETS_ROOT, FileKey, FileKind, TaskFile

@@ -1,12 +1,12 @@
-"""Provides fakes of `ports.VolumeDriver` and `ports.HostMounts` that pass the contract tests."""
+"""Provides fakes of `VolumeDriver` and `HostMounts` that pass the contract tests."""
 
 import shutil
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.ports import MountDrivers, VolumeDriver
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.volumes.protocols import MountDrivers, VolumeDriver
 from warren.model.volumes import LOCAL, Volume, VolumeUsage
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any
 
-from warren.drivers import webhooks
+from warren.drivers.outbound import webhooks
 from warren.model.webhooks import RESPONSE_BYTES_MAX, WebhookResponse, WebhookTarget
 
 

@@ -5,7 +5,7 @@
         asyncio.run(check(Subject(make=lambda: MyVolumes(tmp_path))))
 
 The tests need the driver's own prerequisites, and permission to write to what it mounts. Each check
-starts with a volume that does not exist yet. The docstrings of `ports.VolumeDriver` describe the
+starts with a volume that does not exist yet. The docstrings of `VolumeDriver` describe the
 contract.
 """
 
@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from warren.drivers.ports import VolumeDriver
+from warren.drivers.volumes.protocols import VolumeDriver
 from warren.model.volumes import Volume, VolumeSpec
 
 _NOW = datetime(2026, 6, 1, 12, tzinfo=UTC)

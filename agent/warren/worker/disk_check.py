@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from warren.core.cluster import conditions
-from warren.drivers import disks
-from warren.drivers.ports import ImageStore
+from warren.drivers.host import disks
+from warren.drivers.runtime.protocols import ImageStore
 from warren.model.errors import WarrenError
 from warren.worker.conditions import Check
 

@@ -16,22 +16,23 @@ from typing import TYPE_CHECKING
 
 from warren import config as configuration
 from warren import crashes, daemon_log
-from warren.api import debugging
 from warren.config import Config
 from warren.core.proxies import layout
 from warren.crashes import EX_CONFIG
-from warren.drivers import systemd
+from warren.drivers.host import systemd
 from warren.model.errors import WarrenError
+from warren.telemetry import debugging
+from warren.worker import certificates
 from warren.worker.network import node_network, traffic
 from warren.worker.network.border_role import BorderDrivers
 from warren.worker.network.protection import ProtectionDrivers
-from warren.worker.network.proxies import ProxyDrivers
-from warren.worker.session import certificates, membership
+from warren.worker.session import membership
 from warren.worker.session.membership import NodeMembership
+from warren.worker.tasks.proxies import ProxyDrivers
 from warren.worker.worker import Drivers, Worker
 
 if TYPE_CHECKING:
-    from warren.drivers.border.protocol import Border
+    from warren.drivers.border.protocols import Border
 
 log = logging.getLogger("warren.worker")
 
@@ -89,29 +90,30 @@ async def _serve(config: Config, member: NodeMembership) -> None:
 
 def _drivers(config: Config, member: NodeMembership) -> Drivers:
     """Creates the drivers. They are imported here, so that other code paths do not load them."""
-    from warren.drivers import cdi, proxy_programs
     from warren.drivers.balancer.ipv6 import RelayedPorts
     from warren.drivers.balancer.nftables import Nftables
+    from warren.drivers.checks.node_checks import CheckHost
+    from warren.drivers.checks.probes import HealthProber
     from warren.drivers.dns.unbound import Unbound
     from warren.drivers.edge.haproxy import HAProxy
-    from warren.drivers.guard import NftablesGuard
-    from warren.drivers.host_mounts import SystemMounts
-    from warren.drivers.image_peers import MeshImagePeers
-    from warren.drivers.node_checks import CheckHost
-    from warren.drivers.ports import MountDrivers
-    from warren.drivers.probes import HealthProber
-    from warren.drivers.protection import NftablesNodeFirewall
+    from warren.drivers.files.task_files import HostTaskFiles
+    from warren.drivers.firewall.guard import NftablesGuard
+    from warren.drivers.firewall.protection import NftablesNodeFirewall
+    from warren.drivers.firewall.ssh_ports import SshPorts
+    from warren.drivers.host.host_mounts import SystemMounts
+    from warren.drivers.images.image_peers import MeshImagePeers
+    from warren.drivers.proxy import proxy_programs
     from warren.drivers.proxy.haproxy import HAProxySidecars
+    from warren.drivers.runtime import cdi
     from warren.drivers.runtime.cni import CniNetwork
     from warren.drivers.runtime.containerd import Containerd
     from warren.drivers.runtime.containerd_commands import ContainerdCommands
     from warren.drivers.runtime.content_store import ContainerdContent
     from warren.drivers.runtime.cri_images import CriImages
-    from warren.drivers.ssh_ports import SshPorts
-    from warren.drivers.task_files import HostTaskFiles
-    from warren.drivers.volume_drivers.programs import ProgramHost
-    from warren.drivers.volume_drivers.registry import DriverRegistry
-    from warren.drivers.volumes import available_drivers
+    from warren.drivers.volumes.builtin import available_drivers
+    from warren.drivers.volumes.custom.programs import ProgramHost
+    from warren.drivers.volumes.custom.registry import DriverRegistry
+    from warren.drivers.volumes.protocols import MountDrivers
     from warren.drivers.wireguard.interface import WireGuard
     from warren.drivers.wireguard.pings import Pinger
 

@@ -14,10 +14,13 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 from warren.core.cluster import node_checks
-from warren.drivers.node_checks import CheckHost
-from warren.drivers.ports import Instance, Mount, Runtime, StartRequest, VolumeDriver
+from warren.drivers.checks.node_checks import CheckHost
+from warren.drivers.host.protocols import Mount
+from warren.drivers.runtime.protocols import Runtime, StartRequest
+from warren.drivers.volumes.protocols import VolumeDriver
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.errors import DriverError, FailedPrecondition, WarrenError
+from warren.model.instances import Instance
 from warren.model.node_checks import (
     TASK_PORT,
     NodeCheckAction,

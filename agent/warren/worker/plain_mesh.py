@@ -20,9 +20,9 @@ from pathlib import Path
 from typing import Any
 
 from warren import daemon_log
-from warren.drivers import systemd
-from warren.drivers.ports import MeshConfig
+from warren.drivers.host import systemd
 from warren.drivers.wireguard.interface import WireGuard
+from warren.drivers.wireguard.protocols import MeshConfig
 from warren.model.assignments import Peer
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.nodes import NodeMesh

@@ -14,27 +14,26 @@ from datetime import UTC, datetime
 import grpc
 
 import warren
-from warren.api import channels, convert, exposition, warren_pb2
-from warren.api.metrics_server import MetricsServer
+from warren.api import channels, convert, warren_pb2
 from warren.bootstrap import volume_places
 from warren.config import Config
 from warren.core.cluster import addresses
 from warren.core.specs.placeholders import NodeFacts
 from warren.core.traffic import dns
-from warren.drivers import own_addresses, systemd
-from warren.drivers.node_checks import CheckHost
-from warren.drivers.ports import (
+from warren.drivers.checks.node_checks import CheckHost
+from warren.drivers.checks.protocols import Prober
+from warren.drivers.edge.protocols import Ingress
+from warren.drivers.files.protocols import TaskFiles
+from warren.drivers.host import own_addresses, systemd
+from warren.drivers.images.protocols import ImagePeers
+from warren.drivers.runtime.protocols import (
     Commands,
     ContentStore,
-    ImagePeers,
     ImageStore,
-    Ingress,
-    MountDrivers,
-    Prober,
     Runtime,
     SandboxReserve,
-    TaskFiles,
 )
+from warren.drivers.volumes.protocols import MountDrivers
 from warren.model.assignments import Assignment
 from warren.model.cdi import CdiSpecs
 from warren.model.conditions import Subsystem
@@ -46,6 +45,9 @@ from warren.model.proxy_stats import ProxyStats
 from warren.model.tasks import Task
 from warren.model.views import MeshLink
 from warren.model.volumes import LOCAL
+from warren.telemetry import exposition
+from warren.telemetry.metrics_server import MetricsServer
+from warren.worker import certificates
 from warren.worker.conditions import ConditionTracker
 from warren.worker.disk_check import DiskCheck
 from warren.worker.host_runtime import HostRuntimeMonitor
@@ -62,10 +64,9 @@ from warren.worker.network.edge import IngressController
 from warren.worker.network.host_ports import HostPortMonitor
 from warren.worker.network.node_network import NetworkDrivers
 from warren.worker.network.protection import ProtectionController, ProtectionDrivers
-from warren.worker.network.proxies import ProxyController, ProxyDrivers
 from warren.worker.node_checks import CheckContext, NodeChecker
 from warren.worker.notify import LatestValue
-from warren.worker.session import certificates, describe, manager_session, membership, requests
+from warren.worker.session import describe, manager_session, membership, requests
 from warren.worker.session.assignment_store import AssignmentStore
 from warren.worker.session.command_streams import ExecStreamServer
 from warren.worker.session.features import FeatureMonitor
@@ -76,6 +77,7 @@ from warren.worker.tasks.identities import IdentityStore
 from warren.worker.tasks.image_calls import ImageRpcClient
 from warren.worker.tasks.image_usage import ImageUsageStore
 from warren.worker.tasks.local_store import ProgressFile
+from warren.worker.tasks.proxies import ProxyController, ProxyDrivers
 from warren.worker.tasks.pruner import DiskThresholds, Pruner
 from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.reporter import StatusReporter

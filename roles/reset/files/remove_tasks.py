@@ -16,7 +16,7 @@ from warren.bootstrap import node_files
 from warren.drivers.runtime.containerd import Containerd
 
 try:
-    from warren.drivers import host_mounts
+    from warren.drivers import host_mounts  # Every agent that has it knows this path.
 except ImportError:  # Older agents have no such module and create no mounts.
     host_mounts = None
 try:

@@ -105,7 +105,7 @@
   loop: ["{{ warren_wireguard_interface }}", warren1]
   environment: "{{ __reset_environment }}"
 
-# The routes and addresses are identified by the protocol numbers and labels that drivers/netlink.py and
+# The routes and addresses are identified by the protocol numbers and labels that drivers/host/netlink.py and
 # drivers/balancer/route.py set. One route rejects traffic to unused task addresses of this host, so deleting
 # the mesh interface does not remove it.
 - name: Remove the cluster's nftables tables, routes and addresses

@@ -8,7 +8,7 @@ import time
 from typing import Any
 
 from ansible.plugins.connection import ConnectionBase
-from ansible_collections.warren.core.plugins.module_utils import runtimes
+from ansible_collections.warren.core.plugins.module_utils.host import runtimes
 
 DOCUMENTATION = """
 name: simulated

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from ipaddress import IPv4Address, IPv4Network
 from pathlib import Path
 
-from warren.api import certificates, convert
+from warren.api import convert
 from warren.bootstrap import create, founding, node_files, restore
 from warren.config import Config
 from warren.manager.api.certificates import node_ca
@@ -22,6 +22,7 @@ from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeSpec, NodeSt
 from warren.model.services import Service
 from warren.model.stores import StoreEngine
 from warren.model.tasks import Task
+from warren.pki import certificates
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.store import locations

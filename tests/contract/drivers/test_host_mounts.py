@@ -1,4 +1,4 @@
-"""The contract of `ports.HostMounts`, for the kernel's mounts and for the fake."""
+"""The contract of `HostMounts`, for the kernel's mounts and for the fake."""
 
 import asyncio
 import os
@@ -6,8 +6,8 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
-from warren.drivers.host_mounts import SystemMounts
-from warren.drivers.ports import HostMounts
+from warren.drivers.host.host_mounts import SystemMounts
+from warren.drivers.host.protocols import HostMounts
 from warren.model.errors import DriverError
 from warren.testing.fake_volumes import FakeMounts
 

@@ -8,11 +8,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.drivers import probe_messages
-from warren.drivers.ports import ExecOutput, Instance, InstanceState, Prober, ProbeResult
-from warren.drivers.probes import HealthProber
+from warren.drivers.checks import probe_messages
+from warren.drivers.checks.probes import HealthProber
+from warren.drivers.checks.protocols import Prober, ProbeResult
 from warren.drivers.runtime.containerd import Containerd
+from warren.drivers.runtime.protocols import ExecOutput
 from warren.model.errors import DeadlineExceeded, DriverError, RuntimeUnavailable
+from warren.model.instances import Instance, InstanceState
 from warren.model.services import ExecCheck, HealthCheck, HttpCheck, TcpCheck
 from warren.testing.fake_prober import FakeListener, FakeProber
 from warren.testing.fake_runtime import FakeRuntime

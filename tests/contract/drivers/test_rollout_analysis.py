@@ -6,8 +6,8 @@ from contextlib import asynccontextmanager
 from datetime import timedelta
 
 import pytest
-from warren.drivers.analysis import HttpAnalysisRunner, check_bounds
-from warren.drivers.ports import ProbeResult
+from warren.drivers.checks.analysis import HttpAnalysisRunner, check_bounds
+from warren.drivers.checks.protocols import ProbeResult
 from warren.model.checks import HttpCheck
 from warren.model.rollouts import Analysis, PrometheusQuery
 

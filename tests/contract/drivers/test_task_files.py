@@ -1,4 +1,4 @@
-"""Tests the `ports.TaskFiles` contract, and behavior specific to a real host."""
+"""Tests the `TaskFiles` contract, and behavior specific to a real host."""
 
 import shutil
 import tempfile
@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import Mount, PlacedFile, TaskFiles
-from warren.drivers.task_files import HostTaskFiles
+from warren.drivers.files.protocols import PlacedFile, TaskFiles
+from warren.drivers.files.task_files import HostTaskFiles
+from warren.drivers.host.protocols import Mount
 from warren.model.errors import DriverError
 from warren.model.identities import DIRECTORY
 from warren.model.secrets import FileKey, FileKind, TaskFile

@@ -12,12 +12,13 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers import commands
-from warren.drivers.host_mounts import SystemMounts, is_mounted, mounted
-from warren.drivers.ports import Instance, Mount
+from warren.drivers.host import commands
+from warren.drivers.host.host_mounts import SystemMounts, is_mounted, mounted
+from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime.containerd import Containerd
-from warren.drivers.volumes import LocalVolumes, NfsVolumes
+from warren.drivers.volumes.builtin import LocalVolumes, NfsVolumes
 from warren.model.errors import DriverError
+from warren.model.instances import Instance
 from warren.testing import volume_contract
 from warren.testing.builders import a_volume
 from warren.testing.fake_volumes import FakeVolumes

@@ -11,8 +11,8 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import WebhookSender
-from warren.drivers.webhooks import HttpWebhookSender
+from warren.drivers.outbound.protocols import WebhookSender
+from warren.drivers.outbound.webhooks import HttpWebhookSender
 from warren.model.webhooks import RESPONSE_BYTES_MAX, WebhookResponse, WebhookTarget
 from warren.testing.fake_webhooks import FakeWebhook, FakeWebhookSender
 

@@ -8,8 +8,7 @@ from pathlib import Path
 import grpc
 import pytest
 from warren import files
-from warren.api import certificates, status, warren_pb2, warren_pb2_grpc
-from warren.api.certificates import ClusterCa
+from warren.api import status, warren_pb2, warren_pb2_grpc
 from warren.bootstrap import join, node_files, tokens
 from warren.bootstrap.node_files import NodeCredentials
 from warren.client import Client
@@ -23,6 +22,8 @@ from warren.model.errors import (
 )
 from warren.model.nodes import NodeRole, NodeSpec
 from warren.model.services import ServiceSpec
+from warren.pki import certificates
+from warren.pki.certificates import ClusterCa
 
 from tests.contract.support.manager_processes import (
     SPEC,

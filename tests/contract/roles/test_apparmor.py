@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import apparmor as host_apparmor
+from ansible_collections.warren.core.plugins.module_utils.host import apparmor as host_apparmor
 from warren.drivers.runtime import apparmor
 
 from tests.contract import ROOT

@@ -9,13 +9,17 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import (
+from ansible_collections.warren.core.plugins.module_utils.firewall import (
     docker_forwarding,
     firewalls,
     packet_filters,
 )
-from ansible_collections.warren.core.plugins.module_utils.docker_forwarding import Docker
-from ansible_collections.warren.core.plugins.module_utils.firewall_plans import Command, File, Needs
+from ansible_collections.warren.core.plugins.module_utils.firewall.docker_forwarding import Docker
+from ansible_collections.warren.core.plugins.module_utils.firewall.firewall_plans import (
+    Command,
+    File,
+    Needs,
+)
 
 from tests.contract.support import namespaces
 from tests.contract.support.namespaces import run

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import bundle_images
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_images
 from warren.drivers.runtime.containerd import Containerd
 from warren.model.image_names import full_name
 from warren.model.services import PullPolicy

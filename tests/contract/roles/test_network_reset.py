@@ -4,7 +4,7 @@ import subprocess
 
 import yaml
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.netlink import InterfaceConfig, NetlinkClient, RouteConfig
+from warren.drivers.host.netlink import InterfaceConfig, NetlinkClient, RouteConfig
 
 from tests.contract import ROOT
 from tests.contract.support.balancer_network import FIRST, Network, a_service, apply

@@ -7,12 +7,16 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import (
+from ansible_collections.warren.core.plugins.module_utils.firewall import (
     firewall_plans,
     needed_traffic,
     packet_filters,
 )
-from ansible_collections.warren.core.plugins.module_utils.firewall_plans import Command, Needs, Step
+from ansible_collections.warren.core.plugins.module_utils.firewall.firewall_plans import (
+    Command,
+    Needs,
+    Step,
+)
 from warren.core.traffic.dns import HOST_ADDRESS
 
 from tests.contract.support import namespaces

@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import firewalls
-from warren.drivers.guard import NftablesGuard
-from warren.drivers.ports import GuardConfig
+from ansible_collections.warren.core.plugins.module_utils.firewall import firewalls
+from warren.drivers.firewall.guard import NftablesGuard
+from warren.drivers.firewall.protocols import GuardConfig
 from warren.model.callers import Callers
 
 from tests.contract.support import namespaces

@@ -11,8 +11,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import IO
 
-from warren.drivers.ports import Balancer, BalancerConfig, HeldPort
+from warren.drivers.balancer.protocols import Balancer, BalancerConfig
 from warren.model.assignments import Endpoint, PinnedSources, ServiceTraffic
+from warren.model.nodes import HeldPort
 from warren.model.services import Affinity, Port, PortMode, Protocol
 
 from tests.contract import ROOT

@@ -21,7 +21,7 @@ from warren.drivers import mesh_key
 from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.border.interface import KernelInterface, UserspaceInterface
 from warren.drivers.border.links import WireGuardLinks
-from warren.drivers.border.protocol import BorderConfig
+from warren.drivers.border.protocols import BorderConfig
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.clusters import ClusterSpec
 from warren.model.links import BorderLink, BorderNode, BorderTable, PeeringRole

@@ -23,8 +23,8 @@ from cryptography.x509.oid import NameOID
 from warren.core.edge import plan
 from warren.drivers.edge.haproxy import HAProxy
 from warren.drivers.edge.master import HAProxyProcesses
+from warren.drivers.edge.protocols import Ingress
 from warren.drivers.edge.settings import HostSettings
-from warren.drivers.ports import Ingress
 from warren.model.assignments import Endpoint, ServiceTraffic
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.ingress import ProxyCertificate, ProxyConfig

@@ -8,9 +8,9 @@ import re
 from dataclasses import replace
 
 import yaml
+from warren.core.assignments import edge_tables
 from warren.core.certificates import requirements
 from warren.core.specs import route_secrets, route_specs
-from warren.core.traffic import edge_tables
 from warren.model import manifest
 from warren.model.edges import EdgeTable
 from warren.state import routes

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from warren.drivers.ports import ContentStore
+from warren.drivers.runtime.protocols import ContentStore
 from warren.model.image_trees import ImageTree
 from warren.model.pushed_images import ImageBlob
 

@@ -2,7 +2,7 @@
 
 from ipaddress import IPv4Address
 
-from warren.drivers.ports import MeshConfig
+from warren.drivers.wireguard.protocols import MeshConfig
 from warren.model.assignments import Peer
 from warren.testing.builders import a_mesh_key
 

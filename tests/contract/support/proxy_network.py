@@ -14,8 +14,6 @@ from pathlib import Path
 from typing import Any
 
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from warren.api import certificates, identity_certificates
-from warren.api.certificates import ClusterCa
 from warren.core.proxies import layout, plan
 from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.proxy import config
@@ -29,6 +27,8 @@ from warren.model.proxies import AppProtocol, ProxySettings
 from warren.model.proxy_plans import DesiredProxy
 from warren.model.proxy_stats import ProxyStats
 from warren.model.services import Port
+from warren.pki import certificates, identity_certificates
+from warren.pki.certificates import ClusterCa
 
 from tests.contract.support import balancer_network, namespaces, proxy_clients
 from tests.contract.support.applications import PORT, Applications

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 
-from warren.api import certificates
-from warren.api.certificates import ClusterCa
+from warren.pki import certificates
+from warren.pki.certificates import ClusterCa
 from warren.store.raft.compaction import SnapshotLimits
 from warren.store.raft.engine import RaftConfig, RaftLog
 from warren.store.raft.raft_state import Timing

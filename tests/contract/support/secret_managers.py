@@ -15,7 +15,7 @@ from typing import cast
 from warren.api import convert, warren_pb2
 from warren.bootstrap.node_files import Membership
 from warren.config import Config
-from warren.core import secrets
+from warren.core.plans import secrets
 from warren.manager.api.autolock import AutolockApi
 from warren.manager.api.secret_keys import SecretKeysApi
 from warren.manager.api.secrets import SecretsApi

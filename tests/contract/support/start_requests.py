@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from warren.drivers.ports import StartRequest
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model.services import TaskTemplate
 from warren.model.tasks import Task, TaskState, TaskStatus
 

@@ -11,10 +11,10 @@ from pathlib import Path
 
 from warren.core.specs import health_specs
 from warren.core.specs.placeholders import NodeFacts
-from warren.drivers.ports import InstanceState
-from warren.drivers.probes import HealthProber
+from warren.drivers.checks.probes import HealthProber
 from warren.drivers.runtime.containerd import Containerd
 from warren.model.assignments import ServiceTraffic
+from warren.model.instances import InstanceState
 from warren.model.manifest import parse_service
 from warren.model.services import template_of
 from warren.model.tasks import Health, Task, TaskState, TaskStatus

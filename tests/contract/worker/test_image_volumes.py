@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from warren.core.specs.placeholders import NodeFacts
-from warren.drivers.probes import HealthProber
+from warren.drivers.checks.probes import HealthProber
 from warren.drivers.runtime.image_volumes import ImageVolumes
-from warren.drivers.volumes import LocalVolumes
+from warren.drivers.volumes.builtin import LocalVolumes
 from warren.model.services import ServiceSpec
 from warren.model.tasks import DesiredState, TaskState
 from warren.model.volumes import MountKind, MountSpec

@@ -6,7 +6,8 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.client import Client, node_readiness
+from warren.client import Client
+from warren.client.readiness import node_readiness
 from warren.core.cluster import conditions
 from warren.model.errors import WaitFailed
 from warren.model.nodes import NodeRole, NodeSpec

@@ -25,7 +25,7 @@ from typing import Any
 
 ANSIBLE_PLAYBOOK, PYTHON = "ansible-playbook", "python"
 CLIENT_MODULES = (
-    "warren.api.certificates",
+    "warren.pki.certificates",
     "warren.bootstrap.backups",
     "warren.client.reports",
     "warren.client.rollouts",

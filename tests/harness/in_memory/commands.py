@@ -6,7 +6,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Literal
 
-from warren.drivers.ports import CommandRequest, ExecOutput, Instance, RunningCommand
+from warren.drivers.runtime.protocols import CommandRequest, ExecOutput, RunningCommand
+from warren.model.instances import Instance
 from warren.testing.fake_commands import FakeCommands
 
 

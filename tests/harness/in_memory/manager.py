@@ -16,13 +16,15 @@ from unittest import mock
 
 import grpc
 import pytest
-from warren.api import certificates, channels, convert
+from warren.api import channels, convert
 from warren.bootstrap import join, node_files
 from warren.config import Config
-from warren.core import assignment, views
+from warren.core.assignments import assignment
 from warren.core.rollouts import starts
-from warren.drivers.ports import MountDrivers, ProbeResult
-from warren.drivers.volumes import LocalVolumes
+from warren.core.views import object_views
+from warren.drivers.checks.protocols import ProbeResult
+from warren.drivers.volumes.builtin import LocalVolumes
+from warren.drivers.volumes.protocols import MountDrivers
 from warren.manager.authorization import ROOT
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.gateway import application  # noqa: F401 - its lazy import would block the loop
@@ -36,6 +38,7 @@ from warren.model.nodes import Node
 from warren.model.peerings import PeeringContact
 from warren.model.services import ServiceSpec
 from warren.model.volumes import LOCAL, VolumeReport
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command
 from warren.store.audit_file import AuditFile
@@ -240,7 +243,7 @@ class InMemoryManager:
 
     def reason(self, name: str) -> str:
         """Returns the reason why the service has not converged."""
-        return views.service_view(self.state, name, datetime.now(UTC)).status.reason
+        return object_views.service_view(self.state, name, datetime.now(UTC)).status.reason
 
     def record_events(self, *events: Event) -> None:
         """Adds events to the manager's event log."""

@@ -9,9 +9,9 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
-from warren.api import certificates
 from warren.manager.context import cluster_of
 from warren.model.peerings import DialerCredential, Invitation, PeeringSpec
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 from warren.state.commands import (
     AcceptInvitation,

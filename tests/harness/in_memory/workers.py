@@ -13,8 +13,8 @@ from ipaddress import IPv4Network
 from typing import Any
 
 import warren
-from warren.api import convert, identity_certificates, warren_pb2
-from warren.core.assignment_deltas import apply_delta
+from warren.api import convert, warren_pb2
+from warren.core.assignments.assignment_deltas import apply_delta
 from warren.core.cluster.identity_names import needs_identity
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.model.assignments import Assignment, AssignmentDelta
@@ -36,6 +36,7 @@ from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
 from warren.model.usage_history import NodeSamples
 from warren.model.usages import NodeUsage
 from warren.model.views import MeshLink, NodeImages
+from warren.pki import identity_certificates
 from warren.testing.builders import a_mesh_key
 from warren.worker.tasks.pushed_images import PushedImages
 

@@ -7,7 +7,7 @@ also the only test of the portable runtime with cgroup v2, AppArmor and kernel W
 import json
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import bundle_images
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_images
 
 from tests.harness.cluster import Cluster
 from tests.harness.commands import run

@@ -9,8 +9,8 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.client import node_readiness
 from warren.client.client import Client
+from warren.client.readiness import node_readiness
 from warren.client.waits import wait_service
 from warren.model.conditions import ConditionState
 from warren.model.rollouts import UpdateOrder, UpdatePolicy

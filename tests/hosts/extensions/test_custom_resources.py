@@ -9,9 +9,9 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from warren.client import custom_resource_reports
 from warren.model import declarations
 from warren.model.errors import DeadlineExceeded, NotFound, Unavailable
+from warren.reports import custom_resource_reports
 
 from tests.harness import ROOT
 from tests.harness.commands import run

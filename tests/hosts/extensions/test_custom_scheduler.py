@@ -9,7 +9,7 @@ from datetime import timedelta
 
 import pytest
 import yaml
-from warren.client.node_readiness import wait_ready
+from warren.client.readiness.node_readiness import wait_ready
 from warren.model.errors import DeadlineExceeded, Unavailable
 from warren.model.services import ServiceSpec
 

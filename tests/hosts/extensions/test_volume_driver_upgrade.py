@@ -84,7 +84,7 @@ def test_an_upgrade_keeps_python_drivers_and_data(cluster: Cluster) -> None:
     def packages(*wheels: Path) -> tuple[str, str]:
         return "-e", json.dumps({"warren_agent_packages": list(map(str, wheels))})
 
-    points = "mine = warren.drivers.volumes:LocalVolumes\nbroken = no_such_module:Driver\n"
+    points = "mine = warren.drivers.volumes.builtin:LocalVolumes\nbroken = no_such_module:Driver\n"
     driver = a_wheel(cluster.directory, "my_driver", f"[warren.volume_drivers]\n{points}")
     other = a_wheel(cluster.directory, "other")  # Like a new version, it needs a new environment.
     venv = cluster.root("m1") / "opt/warren/venv"

@@ -7,7 +7,7 @@ TLS, so no certificate is ordered.
 from datetime import UTC, datetime
 from typing import Any
 
-from warren.api import certificates
+from warren.pki import certificates
 
 from tests.harness import subnets
 

@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
 from warren.model.nodes import NodeState
 
 from tests.harness.cluster import Cluster

@@ -10,7 +10,7 @@ from pathlib import Path
 from unittest import mock
 
 from warren.client.client import Client, connect
-from warren.client.node_readiness import wait_ready
+from warren.client.readiness.node_readiness import wait_ready
 
 from tests.harness import ROOT, commands
 from tests.harness.cluster import Cluster

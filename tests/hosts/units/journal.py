@@ -1,6 +1,6 @@
 """Reads what Warren's daemons have logged on a host."""
 
-from warren.drivers import fallbacks
+from warren.drivers.host import fallbacks
 
 
 def lines(cluster, host, text):

@@ -21,8 +21,8 @@ TESTS = {
         "tests/hosts/units/guest/worker_unit.py",
         "tests/unit/drivers",
         # These call the programs of transient units in their own process.
-        "--ignore=tests/unit/drivers/moving",
-        "--ignore=tests/unit/drivers/test_directory_moves.py",
+        "--ignore=tests/unit/drivers/volumes/moving",
+        "--ignore=tests/unit/drivers/volumes/test_directory_moves.py",
         # Hosts have no Hypothesis.
         "--ignore=tests/unit/drivers/balancer/test_balancer_plan.py",
         "--ignore=tests/unit/drivers/wireguard/test_mesh_peers.py",

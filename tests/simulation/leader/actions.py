@@ -10,12 +10,12 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
-from warren.core import moves, restarts
 from warren.core.images import copies
 from warren.core.jobs import runs
 from warren.core.placement import rebalancing
 from warren.core.plans import services
 from warren.core.rollouts import actions, contexts, starts
+from warren.core.services import moves, restarts
 from warren.core.volume_moves import requests
 from warren.model import manifest, slot_templates
 from warren.model.errors import NotFound, WarrenError

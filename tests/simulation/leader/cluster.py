@@ -13,12 +13,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from warren.core import assignment, decisions
-from warren.core.assignment import Assignments
+from warren.core.assignments import assignment
+from warren.core.assignments.assignment import Assignments
+from warren.core.base import decisions
+from warren.core.base.decisions import Decision
+from warren.core.base.image_pulls import ImagePull
 from warren.core.cluster import allocator, nodes
 from warren.core.cluster.failure_detector import FailureDetector
-from warren.core.decisions import Decision
-from warren.core.image_pulls import ImagePull
 from warren.core.reconcile import Inputs, Reconciliation
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.model.devices import GPU_KIND, DeviceGroup, NodeDevices

@@ -5,11 +5,12 @@ Whatever has not finished by then must be waiting for a person, and say so.
 
 from collections.abc import Iterator, Mapping
 
-from warren.core import dependencies, drain_status, views
 from warren.core.autoscaling import loads as autoscale_loads
 from warren.core.autoscaling.autoscaler import Evaluation
-from warren.core.placement import affinity_filters, filters, loads, reservations
+from warren.core.placement import affinity_filters, dependencies, filters, loads, reservations
+from warren.core.plans import drain_status
 from warren.core.rollouts import contexts, rollout
+from warren.core.views import object_views
 from warren.core.volume_moves import drains
 from warren.model.nodes import NodeRole
 from warren.model.rollouts import FailureAction, RolloutState
@@ -107,7 +108,7 @@ def services_converge(state: ClusterState) -> Iterator[str]:
     """Checks that only a pending or failing task, or a rollout, keeps a service from converging."""
     for name, service in state.services.items():
         tasks = tuple(state.tasks_of(name))
-        status = views.service_status(state, service, tasks)
+        status = object_views.service_status(state, service, tasks)
         if status.converged or service.live_rollout or service.spec.is_job:
             continue
         has_failed = status.failing or any(_waits(task) or _is_down(task) for task in tasks)

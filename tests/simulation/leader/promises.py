@@ -8,8 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
 
-from warren.core import dependencies
-from warren.core.placement import filters, loads
+from warren.core.placement import dependencies, filters, loads
 from warren.core.placement.slots import has_ended_permanently
 from warren.model import containers, slot_templates
 from warren.model.nodes import NodeState

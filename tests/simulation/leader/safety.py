@@ -10,8 +10,8 @@ from collections.abc import Collection, Container, Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from warren.core import amounts, dependencies
-from warren.core.placement import eligibility, filters, loads, pinning
+from warren.core.base import amounts
+from warren.core.placement import dependencies, eligibility, filters, loads, pinning
 from warren.core.placement.slots import has_ended_permanently
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.nodes import Availability, NodeState

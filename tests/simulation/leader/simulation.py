@@ -3,10 +3,10 @@
 from collections.abc import Callable, Iterator
 from datetime import timedelta
 
-from warren.core import orchestrator
 from warren.core.jobs import runs
 from warren.core.placement import loads
 from warren.core.rollouts import rollout
+from warren.core.services import orchestrator
 from warren.core.volume_moves import phases
 from warren.model.errors import WarrenError
 from warren.model.rollouts import RolloutState, Strategy

@@ -7,7 +7,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from warren.core.disruptions import DisruptionBudget
+from warren.core.placement.disruptions import DisruptionBudget
 
 from tests.simulation.leader import scenarios, shrinking
 from tests.simulation.leader.simulation import Simulation

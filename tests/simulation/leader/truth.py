@@ -8,8 +8,8 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from warren.core import assignment
-from warren.core.decisions import Decision
+from warren.core.assignments import assignment
+from warren.core.base.decisions import Decision
 from warren.core.placement import eligibility
 from warren.model.nodes import NodeState
 from warren.model.rollouts import Rollout

@@ -12,8 +12,8 @@ from datetime import datetime, timedelta
 from random import Random
 from typing import Protocol
 
-from warren.core import assignment_deltas
-from warren.core.assignment import Assignments
+from warren.core.assignments import assignment_deltas
+from warren.core.assignments.assignment import Assignments
 from warren.core.tasks import endpoints, interruptions
 from warren.model import containers
 from warren.model.assignments import Assignment, AssignmentDelta, ServiceTraffic

@@ -8,7 +8,7 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import bundle_wheels
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_wheels
 from packaging.requirements import Requirement
 from warren.api import packages
 

@@ -7,9 +7,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID
-from warren.api import certificates
-from warren.api.certificates import CertificateSubject
 from warren.model.errors import InvalidInput
+from warren.pki import certificates
+from warren.pki.certificates import CertificateSubject
 from warren.testing.builders import NOON
 
 AUTHORITY = certificates.create_ca("c1", "demo", NOON)

@@ -5,7 +5,7 @@ from ipaddress import IPv4Network
 from pathlib import Path
 
 import pytest
-from warren.api import certificates, convert
+from warren.api import convert
 from warren.bootstrap import create, host_routes, leave, node_files
 from warren.config import Config
 from warren.core.cluster.allocator import HostRoute
@@ -14,6 +14,7 @@ from warren.model.assignments import ManagerAddress
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import AlreadyExists, FailedPrecondition, InvalidInput
 from warren.model.nodes import NodeRole, NodeSpec
+from warren.pki import certificates
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 

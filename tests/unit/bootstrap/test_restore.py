@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-from warren.api import certificates, convert, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.bootstrap import backups, node_files, restore
 from warren.bootstrap.node_files import Membership
 from warren.bootstrap.restore import Host
@@ -18,6 +18,7 @@ from warren.model.secrets import FileKey, FileKind
 from warren.model.services import Secret
 from warren.model.tasks import TaskState
 from warren.model.views import BackupHead
+from warren.pki import certificates
 from warren.state import invariants, versions
 from warren.state.cluster import ClusterState
 from warren.store import backup, encryption, locking, passphrases

@@ -6,7 +6,7 @@ import grpc
 import pytest
 from warren.api import status
 from warren.api.methods import METHODS
-from warren.client.attempts import Attempts
+from warren.client.calls.attempts import Attempts
 from warren.model.errors import (
     Conflict,
     DeadlineExceeded,

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import grpc
 import pytest
-from warren.api import certificates, warren_pb2
+from warren.api import warren_pb2
 from warren.client import Client, connect
 from warren.client.answers import Executed, ServiceDeleted
-from warren.client.attempts import Attempts
+from warren.client.calls.attempts import Attempts
 from warren.client.client import MAX_FORWARDED_CALLS
 from warren.client.connection import Connection, Credentials
 from warren.manager.api.services import ServicesApi
@@ -29,6 +29,7 @@ from warren.model.errors import (
 from warren.model.nodes import Availability, NodeRole, NodeSpec
 from warren.model.services import Port, ServiceSpec
 from warren.model.views import Change
+from warren.pki import certificates
 
 from tests.contract.support.manager_processes import wait_until
 from tests.harness.in_memory.manager import InMemoryManager
@@ -39,7 +40,7 @@ WEB = ServiceSpec(name="web", image="web:1", replicas=3)
 @pytest.fixture(autouse=True)
 def _no_early_retry(monkeypatch: pytest.MonkeyPatch) -> None:
     """Keeps a slow machine from causing retries, which would change the calls that tests count."""
-    monkeypatch.setattr("warren.client.attempts.FIRST_ATTEMPT_TIMEOUT", 60.0)
+    monkeypatch.setattr("warren.client.calls.attempts.FIRST_ATTEMPT_TIMEOUT", 60.0)
 
 
 @pytest.fixture
@@ -208,7 +209,7 @@ def test_a_slow_manager_is_tried_again_when_the_others_are_down(
         return note(attempts, error)
 
     monkeypatch.setattr(Attempts, "note", recover)
-    monkeypatch.setattr("warren.client.attempts.FIRST_ATTEMPT_TIMEOUT", 0.1)
+    monkeypatch.setattr("warren.client.calls.attempts.FIRST_ATTEMPT_TIMEOUT", 0.1)
     manager.faults.hanging = True
 
     with connect(endpoints=[endpoint, f"unix://{tmp_path}/away.sock"], timeout=20.0) as client:

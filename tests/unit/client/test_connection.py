@@ -5,11 +5,11 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-from warren.api import certificates
 from warren.client import connection, contexts
 from warren.client.connection import Connection, ConnectionOptions, Credentials, resolve
 from warren.client.contexts import Context
 from warren.model.errors import InvalidInput, NotFound
+from warren.pki import certificates
 
 DEMO = Context(
     cluster="demo",

@@ -14,8 +14,8 @@ from warren.api import warren_pb2
 from warren.client import copies, issuing
 from warren.client.client import Client, connect
 from warren.compose import populate
-from warren.core import declarations as decisions
-from warren.core import permissions
+from warren.core.admission import permissions
+from warren.core.declarations import owners as decisions
 from warren.model import declarations, manifest
 from warren.model.accesses import AccessRole
 from warren.model.declarations import Ownership

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from warren.client import connect, contexts, issuing
-from warren.drivers.volumes import LocalVolumes
+from warren.drivers.volumes.builtin import LocalVolumes
 from warren.model.accesses import AccessRole
 from warren.model.services import ServiceSpec
 

@@ -1,7 +1,8 @@
 """Tests that the client reads long lists in pages, from managers of this and older releases."""
 
 import pytest
-from warren.client import connect, rpc
+from warren.client import connect
+from warren.client.calls import rpc
 from warren.manager.api import pages
 from warren.model.errors import InvalidInput
 from warren.testing.builders import a_spec

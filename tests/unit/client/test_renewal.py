@@ -6,12 +6,13 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from warren.api import certificates, context_fingerprint
+from warren.api import context_fingerprint
 from warren.client import contexts, renewal
 from warren.client.answers import OperatorCertificate
 from warren.client.connection import Connection
 from warren.client.contexts import Context
 from warren.model.errors import Unavailable
+from warren.pki import certificates
 from warren.testing.builders import NOON, an_access
 
 AUTHORITY = certificates.create_ca("c1", "warren", NOON)

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from warren.client import store_moves
-from warren.client.attempts import Attempts
+from warren.client.calls.attempts import Attempts
 from warren.client.client import connect
 from warren.model.errors import FailedPrecondition
 from warren.model.reserved_ports import ReservedPort

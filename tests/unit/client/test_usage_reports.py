@@ -1,6 +1,6 @@
 """Tests computing usage rates from two measurements."""
 
-from warren.client import usage_reports
+from warren.reports import usage_reports
 
 from tests.modules.usages import AFTER, BEFORE, MIB
 

@@ -11,14 +11,14 @@ from typing import Any
 
 import pytest
 import yaml
-from warren.api import exposition
 from warren.client.client import Client, connect
-from warren.core import webhooks
+from warren.core.admission import webhooks
 from warren.model import declarations
 from warren.model.errors import FailedPrecondition
 from warren.model.nodes import NodeState, NodeStatus
 from warren.model.webhooks import Webhook, WebhookCall, WebhookChange, WebhookResponse
 from warren.state.commands import SetNodeStatus
+from warren.telemetry import exposition
 from warren.testing.fake_webhooks import FakeWebhook, FakeWebhookSender
 
 from tests.harness import documented

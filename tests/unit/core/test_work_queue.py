@@ -9,9 +9,9 @@ from dataclasses import replace
 from functools import partial
 
 import pytest
-from warren.core import decisions
+from warren.core.base import decisions
+from warren.core.base.decisions import Decision
 from warren.core.cluster.failure_detector import Findings
-from warren.core.decisions import Decision
 from warren.core.reconcile import Inputs, Reconciliation
 from warren.core.traffic import drain
 from warren.model.jobs import JobPolicy

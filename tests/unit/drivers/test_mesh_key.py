@@ -107,7 +107,7 @@ def test_the_drivers_do_not_import_large_libraries() -> None:
         "assert 'cryptography' not in sys.modules\n"
         "assert 'pyroute2.ndb' not in sys.modules\n"
         "import pyroute2\n"
-        "assert pyroute2.AsyncIPRoute is warren.drivers.netlink.AsyncIPRoute\n"
+        "assert pyroute2.AsyncIPRoute is warren.drivers.host.netlink.AsyncIPRoute\n"
     )
 
     subprocess.run([sys.executable, "-c", program], check=True)

@@ -1,8 +1,8 @@
 """Applies declarations, written as manifests, to a manager's handlers."""
 
 from warren.api import convert
-from warren.client import declaration_calls
 from warren.client.answers import DeclarationApplied
+from warren.client.calls import declaration_calls
 from warren.manager.authorization import ROOT
 from warren.model import declarations, manifest_text
 

@@ -5,10 +5,10 @@ from datetime import datetime
 from typing import Any
 
 from cryptography.hazmat.primitives import serialization
-from warren.api import certificates, identity_certificates
 from warren.core.cluster import identity_rotation
 from warren.model.proxies import ProxySettings
 from warren.model.tasks import Task
+from warren.pki import certificates, identity_certificates
 from warren.state.cluster import ClusterState
 from warren.testing.builders import NOON, a_spec, a_task
 

@@ -11,11 +11,11 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import grpc
-from warren.api import certificates, convert, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.bootstrap import create, node_files
 from warren.bootstrap.node_files import Membership
 from warren.config import Config
-from warren.core.assignment_deltas import apply_delta
+from warren.core.assignments.assignment_deltas import apply_delta
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.manager import Manager
@@ -24,6 +24,7 @@ from warren.manager.workers.sessions import Session
 from warren.model.assignments import Assignment, AssignmentDelta, ManagerAddress
 from warren.model.clusters import ClusterSpec
 from warren.model.nodes import NodeRole, NodeSpec, NodeState
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 from warren.store.audit_file import AuditFile
 from warren.store.store import Store

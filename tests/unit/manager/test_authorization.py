@@ -4,12 +4,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 import pytest
-from warren.api import certificates, methods
+from warren.api import methods
 from warren.api.methods import MANAGER, OPERATOR, WORKER, Method
 from warren.manager import authorization
 from warren.manager.authorization import ROOT, ApiCaller
 from warren.model.accesses import AccessRole, id_before
 from warren.model.errors import PermissionDenied, Unauthenticated, Unavailable
+from warren.pki import certificates
 from warren.testing.builders import NOON, a_node, a_state, an_access
 
 from tests.unit.manager.manager_kit import AUTHORITY

@@ -1,8 +1,8 @@
 """Tests the measurement of event loop lag."""
 
 import pytest
-from warren.api import exposition
 from warren.manager.loop_monitor import BUSY_INTERVAL, IDLE_INTERVAL, EventLoopMonitor
+from warren.telemetry import exposition
 
 from tests.unit.manager.manager_kit import Stopwatch
 

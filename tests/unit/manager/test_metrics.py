@@ -9,15 +9,15 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from warren.api import exposition
-from warren.api.exposition import Sample, metric_family
-from warren.api.metrics_server import MetricsServer
 from warren.manager import metrics
 from warren.model.host_runtimes import HostRuntime, RuntimeName
 from warren.model.nodes import NodeState
 from warren.model.rollouts import RolloutState
 from warren.model.tasks import TaskState
 from warren.store.log import LogStatus, MemberMetrics
+from warren.telemetry import exposition
+from warren.telemetry.exposition import Sample, metric_family
+from warren.telemetry.metrics_server import MetricsServer
 from warren.testing.builders import (
     NOON,
     a_condition,

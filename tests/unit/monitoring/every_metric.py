@@ -3,11 +3,11 @@
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
-from warren.api import exposition
-from warren.api.exposition import Metric
 from warren.core.federation import views as peering_views
 from warren.core.tasks.lifecycle import TaskProgress
-from warren.drivers.ports import DropCounts, IngressStats, PeerStatus, RouteStats
+from warren.drivers.edge.protocols import IngressStats, RouteStats
+from warren.drivers.firewall.protocols import DropCounts
+from warren.drivers.wireguard.protocols import PeerStatus
 from warren.manager import identity_metrics
 from warren.manager import metrics as of_managers
 from warren.manager.admission import AdmissionCounts
@@ -34,6 +34,8 @@ from warren.model.usages import TaskUsage, Usage
 from warren.model.volumes import VolumeUsage
 from warren.model.webhooks import Webhook
 from warren.store.log import LogMetrics, LogStatus, MemberMetrics
+from warren.telemetry import exposition
+from warren.telemetry.exposition import Metric
 from warren.testing import builders, federation_builders
 from warren.worker.metrics import node_metrics as of_workers
 from warren.worker.metrics import proxy_metrics, task_metrics

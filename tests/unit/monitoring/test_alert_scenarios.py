@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 import yaml
-from warren.api.exposition import Metric
 from warren.manager import metrics
 from warren.model.jobs import RunState
 from warren.model.services import ServiceMode
 from warren.model.tasks import TaskState
 from warren.state.cluster import ClusterState
 from warren.store.log import LogMetrics, LogStatus
+from warren.telemetry.exposition import Metric
 from warren.testing import builders
 from warren.testing.builders import NOON, a_state
 from warren.testing.fake_runtime import FakeRuntime, Program

@@ -4,8 +4,8 @@ import subprocess
 from collections.abc import Callable, Iterable
 
 import pytest
-from warren.api import exposition
-from warren.api.exposition import Metric
+from warren.telemetry import exposition
+from warren.telemetry.exposition import Metric
 
 from tests.unit.monitoring import every_metric
 from tests.unit.monitoring.promtool import PROMTOOL, needs_promtool

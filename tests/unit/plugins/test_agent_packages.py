@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import agent_packages
+from ansible_collections.warren.core.plugins.module_utils.host import agent_packages
 from ansible_collections.warren.core.plugins.modules import warren_venv
 from ansible_collections.warren.core.plugins.modules.warren_venv import InstallError, Recipe
 

@@ -11,13 +11,13 @@ import pytest
 from ansible_collections.warren.core.plugins.action import (
     warren_bundle_part as sender,
 )
-from ansible_collections.warren.core.plugins.module_utils import (
+from ansible_collections.warren.core.plugins.module_utils.bundle import (
     bundle_files,
     bundle_images,
     bundle_wheels,
 )
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
-from ansible_collections.warren.core.plugins.module_utils.bundle_sections import Section
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_sections import Section
 from ansible_collections.warren.core.plugins.modules import warren_bundle, warren_bundle_part
 
 WHEEL = "wheels/trixie/a-1-py3-none-any.whl"

@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.warren.core.plugins.filter.cache_directory import cache_directory
-from ansible_collections.warren.core.plugins.module_utils import bundle_tools, debian_archive
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_tools, debian_archive
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 
 VERSIONS = {"trixie": "1.10-1", "trixie-updates": "1.9-1", "trixie-security": "1.10-1~deb13u1"}
 INDEX = "main/binary-arm64/Packages.xz"

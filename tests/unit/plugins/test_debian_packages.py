@@ -12,7 +12,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import apt, dpkg
+from ansible_collections.warren.core.plugins.module_utils.host import apt, dpkg
 from ansible_collections.warren.core.plugins.modules import warren_packages
 
 DOCKER = """\

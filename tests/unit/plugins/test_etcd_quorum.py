@@ -3,8 +3,8 @@
 from itertools import product
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils.etcd_host import EtcdError
-from ansible_collections.warren.core.plugins.module_utils.etcd_quorum import (
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_host import EtcdError
+from ansible_collections.warren.core.plugins.module_utils.etcd.etcd_quorum import (
     Member,
     removals,
     require_stoppable,

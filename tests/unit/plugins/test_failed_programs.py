@@ -3,8 +3,8 @@
 import sys
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import bundle_debs
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_debs
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 from ansible_collections.warren.core.plugins.modules import warren_venv
 
 CRASH = "ERROR: Exception:\nTraceback (most recent call last):\nTimeoutError: read timed out"

@@ -5,9 +5,9 @@ import json
 from typing import Any
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import firewalld
-from ansible_collections.warren.core.plugins.module_utils.firewall_plans import File, Needs
-from ansible_collections.warren.core.plugins.module_utils.firewalld import Firewalld, Rule
+from ansible_collections.warren.core.plugins.module_utils.firewall import firewalld
+from ansible_collections.warren.core.plugins.module_utils.firewall.firewall_plans import File, Needs
+from ansible_collections.warren.core.plugins.module_utils.firewall.firewalld import Firewalld, Rule
 
 TASKS = "10.88.0.0/14"
 API = Needs(address="192.0.2.11", ports=((7443, "tcp"),))

@@ -4,7 +4,7 @@ import platform
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import haproxy_package, host_kernel
+from ansible_collections.warren.core.plugins.module_utils.host import haproxy_package, host_kernel
 
 MODULES = f"lib/modules/{platform.release()}"
 LOADABLE = {f"{MODULES}/modules.dep": "kernel/net/netfilter/nft_redir.ko.xz: nf_nat.ko.xz"}

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.warren.core.plugins.action.warren_preflight import python_problem
-from ansible_collections.warren.core.plugins.module_utils import (
+from ansible_collections.warren.core.plugins.module_utils.host import (
     dpkg,
     host_files,
     host_hardening,

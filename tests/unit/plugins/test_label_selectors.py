@@ -1,7 +1,7 @@
 """Tests the label selectors of the `_info` modules."""
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils.selectors import selector
+from ansible_collections.warren.core.plugins.module_utils.api.selectors import selector
 
 LABELS = {"zone": "north", "example.org/disk": "ssd"}
 

@@ -1,7 +1,7 @@
 """Tests that the reader of nft's JSON skips a statement that it cannot interpret."""
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import nftables_rules
+from ansible_collections.warren.core.plugins.module_utils.firewall import nftables_rules
 
 
 @pytest.mark.parametrize("statement", [{}, "text"])

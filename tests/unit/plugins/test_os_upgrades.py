@@ -5,7 +5,7 @@ import time
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import os_upgrades
+from ansible_collections.warren.core.plugins.module_utils.host import os_upgrades
 
 DNF_4 = """\
 Dependencies resolved.

@@ -7,8 +7,8 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import bundle_wheels
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_wheels
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 from ansible_collections.warren.core.plugins.modules import warren_venv
 from warren.store.raft import reactor
 

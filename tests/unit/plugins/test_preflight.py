@@ -6,7 +6,11 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.warren.core.plugins.action.warren_preflight import difference
-from ansible_collections.warren.core.plugins.module_utils import dpkg, host_networks, host_system
+from ansible_collections.warren.core.plugins.module_utils.host import (
+    dpkg,
+    host_networks,
+    host_system,
+)
 from ansible_collections.warren.core.plugins.modules import warren_preflight
 
 

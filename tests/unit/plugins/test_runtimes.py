@@ -4,12 +4,9 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import (
-    bundle_runtime,
-    portable_runtime,
-    runtimes,
-)
-from ansible_collections.warren.core.plugins.module_utils.debian_archive import Package
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_runtime
+from ansible_collections.warren.core.plugins.module_utils.bundle.debian_archive import Package
+from ansible_collections.warren.core.plugins.module_utils.host import portable_runtime, runtimes
 from ansible_collections.warren.core.plugins.modules import warren_runtime
 
 RELEASES = ("bookworm", "trixie")

@@ -8,12 +8,12 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import security_facts
-from warren.api import certificates
+from ansible_collections.warren.core.plugins.module_utils.host import security_facts
 from warren.core.security import checks, host_rules
 from warren.core.security.checks import Finding, NotRun, Result
 from warren.core.security.facts import HostFacts
 from warren.model import manifest
+from warren.pki import certificates
 
 NOW = datetime.now(UTC)
 SOCKETS = "header\n 0: {} 00000000:0000 0A 0:0 0:0 0 0 0 {}\n"

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 from ansible.module_utils.testing import patch_module_args
-from ansible_collections.warren.core.plugins.module_utils import selinux
+from ansible_collections.warren.core.plugins.module_utils.host import selinux
 from ansible_collections.warren.core.plugins.modules import warren_files
 
 

@@ -13,7 +13,9 @@ from typing import Any, get_args, get_origin, get_type_hints
 
 import pytest
 import yaml
-from ansible_collections.warren.core.plugins.module_utils.service_arguments import SERVICE_ARGUMENTS
+from ansible_collections.warren.core.plugins.module_utils.api.service_arguments import (
+    SERVICE_ARGUMENTS,
+)
 from ansible_collections.warren.core.plugins.modules import warren_service
 from warren.api import convert, warren_pb2
 from warren.cli.main import build_parser
@@ -85,7 +87,7 @@ def _missing_in_versions() -> Iterator[str]:
 
 def _missing_arguments() -> Iterator[str]:
     for name in _names() ^ set(SERVICE_ARGUMENTS):
-        yield f"{name}: module_utils/service_arguments.py differs, run `make generate`"
+        yield f"{name}: module_utils/api/service_arguments.py differs, run `make generate`"
 
 
 def _missing_in_documentation() -> Iterator[str]:

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import task_probes
+from ansible_collections.warren.core.plugins.module_utils.host import task_probes
 
 OWN = Path("/proc/self/ns/net")
 

@@ -1,8 +1,8 @@
 """Tests the planning of ufw rules. tests/hosts/host_traits tests it with the real ufw."""
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils.firewall_plans import Needs
-from ansible_collections.warren.core.plugins.module_utils.ufw import STORED_COMMENT, Ufw
+from ansible_collections.warren.core.plugins.module_utils.firewall.firewall_plans import Needs
+from ansible_collections.warren.core.plugins.module_utils.firewall.ufw import STORED_COMMENT, Ufw
 
 POLICIES = "-P INPUT DROP\n-P FORWARD DROP\n"
 NEEDS = Needs(

@@ -4,7 +4,7 @@ import os
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import versioned_directories
+from ansible_collections.warren.core.plugins.module_utils.host import versioned_directories
 from ansible_collections.warren.core.plugins.modules import warren_venv
 
 

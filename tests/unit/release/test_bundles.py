@@ -9,8 +9,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils import debian_archive
-from ansible_collections.warren.core.plugins.module_utils.bundle_files import BundleError
+from ansible_collections.warren.core.plugins.module_utils.bundle import debian_archive
+from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 
 from tools import archives, debian_sources, release_bundles, wheel_licenses
 from tools.debian_sources import File, Source

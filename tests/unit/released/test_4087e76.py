@@ -13,13 +13,13 @@ from pathlib import Path
 import pytest
 from warren.api import convert
 from warren.bootstrap import backups, node_files, volume_backups
-from warren.client import reports
 from warren.config import Config
-from warren.core import views
+from warren.core.views import object_views
 from warren.drivers.edge.config_versions import ConfigVersions
 from warren.model.audit import AuditQuestion
 from warren.model.nodes import NodeRole
 from warren.model.services import Secret
+from warren.reports import service_reports
 from warren.state import apply, versions
 from warren.state.cluster import ClusterState
 from warren.store import audit_file, encryption
@@ -84,7 +84,7 @@ def test_services_are_reported_as_the_release_reported_them(state):
         del service["status"]["reason"]  # Messages are not part of the contract.
 
     current = {
-        name: reports.service(views.service_view(state, name, BACKED_UP_AT))
+        name: service_reports.service(object_views.service_view(state, name, BACKED_UP_AT))
         for name in state.services
     }
 

@@ -13,7 +13,7 @@ import pytest
 from warren.api import convert
 from warren.bootstrap import backups, node_files
 from warren.config import Config
-from warren.drivers.ports import HostImage
+from warren.model.images import HostImage
 from warren.model.nodes import NodeRole
 from warren.model.services import Secret
 from warren.state import apply

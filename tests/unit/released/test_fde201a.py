@@ -11,12 +11,12 @@ from pathlib import Path
 
 import pytest
 from warren.bootstrap import backups, node_files
-from warren.client import reports
 from warren.config import Config
-from warren.core import views
+from warren.core.views import object_views
 from warren.drivers.edge.config_versions import ConfigVersions
 from warren.model.audit import AuditQuestion
 from warren.model.services import Secret
+from warren.reports import service_reports
 from warren.state import versions
 from warren.store import audit_file, encryption
 from warren.store.idempotency import IdempotentStateMachine
@@ -66,7 +66,9 @@ def test_services_are_reported_as_the_release_reported_them(backup, state):
     del released["newer-api"]["status"]["autoscale"]  # Only the leader has the measurements.
 
     current = {
-        name: reports.service(views.service_view(state, name, backup[0].head.created_at))
+        name: service_reports.service(
+            object_views.service_view(state, name, backup[0].head.created_at)
+        )
         for name in state.services
     }
 

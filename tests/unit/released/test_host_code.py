@@ -26,9 +26,9 @@ HOST_CODE = [
         )
     ),
     "playbooks/files/rename_host.py",
-    "plugins/module_utils/membership.py",
-    "plugins/module_utils/volume_transfer.py",
-    "plugins/module_utils/warren.py",
+    "plugins/module_utils/host/membership.py",
+    "plugins/module_utils/host/volume_transfer.py",
+    "plugins/module_utils/api/warren.py",
     "roles/reset/files/remove_tasks.py",
 ]
 NOT_REACHED = {
@@ -36,7 +36,7 @@ NOT_REACHED = {
     "plugins/modules/warren_node.py": {"node_readiness", "warnings"},
     "plugins/modules/warren_restore.py": {"restore_report"},
     # The module asks for a newer agent.
-    "plugins/module_utils/membership.py": {"StoreEngine", "check_store"},
+    "plugins/module_utils/host/membership.py": {"StoreEngine", "check_store"},
     # This is a method of a class whose import is optional.
     "roles/reset/files/remove_tasks.py": {"clear"},
 }

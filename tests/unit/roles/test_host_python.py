@@ -70,7 +70,7 @@ def host_files() -> set[Path]:
     """Returns the modules, module_utils and scripts that run with a host's own Python."""
     imported = {
         path: set(imports(ast.parse(path.read_text())))
-        for path in ROOT.glob("plugins/module*/*.py")
+        for path in ROOT.glob("plugins/module*/**/*.py")
     }
 
     def with_module_utils(path: Path, found: set[Path]) -> set[Path]:
@@ -78,7 +78,9 @@ def host_files() -> set[Path]:
             found.add(path)
             for name in imported[path]:
                 if name.startswith(MODULE_UTILS):
-                    with_module_utils(ROOT / f"plugins/module_utils/{name.split('.')[5]}.py", found)
+                    named = ROOT.joinpath(*name.split(".")[3:]).with_suffix(".py")
+                    module = named if named.exists() else named.parent.with_suffix(".py")
+                    with_module_utils(module, found)
         return found
 
     files = {
@@ -148,7 +150,9 @@ def test_code_for_hosts_runs_on_python_3_9() -> None:
 
     found = {name: new for name, path in files.items() if (new := too_new(path.read_text()))}
 
-    assert {"plugins/modules/warren_units.py", "plugins/module_utils/programs.py"} <= set(files)
+    assert {"plugins/modules/warren_units.py", "plugins/module_utils/host/programs.py"} <= set(
+        files
+    )
     assert found == {}
 
 

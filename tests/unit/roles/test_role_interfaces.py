@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
-from ansible_collections.warren.core.plugins.module_utils import runtimes
+from ansible_collections.warren.core.plugins.module_utils.host import runtimes
 from warren.config import Config
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"

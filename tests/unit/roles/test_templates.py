@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
-from ansible_collections.warren.core.plugins.module_utils import runtimes
+from ansible_collections.warren.core.plugins.module_utils.host import runtimes
 
 ROLES = Path(__file__).resolve().parents[3] / "roles"
 ODD = "/srv/k\"ö'l\\n 𝄞 $HOME %i #1 {x}"

@@ -4,7 +4,7 @@ import json
 from datetime import UTC, datetime
 
 import pytest
-from warren.core import events
+from warren.core.views import events
 from warren.model import json_objects
 from warren.model.custom_resources import (
     CustomResourceDefinitionSpec,

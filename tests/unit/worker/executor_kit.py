@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from warren.core.specs.placeholders import NodeFacts
-from warren.drivers.ports import ImageStore, Runtime
+from warren.drivers.runtime.protocols import ImageStore, Runtime
 from warren.model.assignments import ServiceTraffic
 from warren.model.security import Allowances
 from warren.model.services import Port
@@ -16,12 +16,12 @@ from warren.model.volumes import Volume
 from warren.testing.fake_prober import FakeProber
 from warren.testing.fake_task_files import FakeTaskFiles
 from warren.testing.fake_volumes import fake_mount_drivers
-from warren.worker.network.proxies import ProxyController
 from warren.worker.tasks import executor
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.executor import Executor, ExecutorContext
 from warren.worker.tasks.identities import IdentityStore
 from warren.worker.tasks.local_store import ProgressFile
+from warren.worker.tasks.proxies import ProxyController
 from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.runner import DnsSettings

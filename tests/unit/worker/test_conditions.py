@@ -11,7 +11,7 @@ from typing import Any
 import grpc
 import pytest
 from warren.api import convert
-from warren.drivers.ports import IngressReport
+from warren.drivers.edge.protocols import IngressReport
 from warren.model.conditions import ConditionState, NodeCondition
 from warren.model.edges import EdgeTable
 from warren.model.errors import DriverError, PartlyApplied, RuntimeUnavailable

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.drivers.ports import StartRequest
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model.errors import DriverError, RuntimeUnavailable
 from warren.model.services import PullPolicy
 from warren.model.volumes import MountKind, MountSpec

@@ -6,8 +6,8 @@ from datetime import timedelta
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.drivers.node_checks import CheckHost
-from warren.drivers.ports import ExecOutput
+from warren.drivers.checks.node_checks import CheckHost
+from warren.drivers.runtime.protocols import ExecOutput
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import DriverError
 from warren.model.node_checks import NodeCheckAction, NodeCheckOrder, NodeCheckReport

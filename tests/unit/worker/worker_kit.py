@@ -11,8 +11,8 @@ from pathlib import Path
 import grpc
 from warren.api import convert, warren_pb2, warren_pb2_grpc
 from warren.config import Config
-from warren.drivers.node_checks import CheckHost
-from warren.drivers.ports import ImageStore, SandboxReserve
+from warren.drivers.checks.node_checks import CheckHost
+from warren.drivers.runtime.protocols import ImageStore, SandboxReserve
 from warren.model.assignments import Assignment, ManagerAddress
 from warren.model.cdi import CdiSpecs
 from warren.model.clusters import ClusterSpec

@@ -73,7 +73,7 @@ def role_text(access: Access) -> str:
 
 def ls(options: Options) -> int:
     """Lists credentials."""
-    from warren.client import reports
+    from warren.reports import credential_reports
 
     with common.client(options) as client:
         found = client.list_accesses()
@@ -89,7 +89,7 @@ def ls(options: Options) -> int:
         for each in found
     ]
     headers = ("USER", "ID", "ROLE", "ISSUED", "ISSUER", "EXPIRES")
-    return listing.show(options, [reports.access(each) for each in found], headers, rows)
+    return listing.show(options, [credential_reports.access(each) for each in found], headers, rows)
 
 
 def issue(options: Options) -> int:

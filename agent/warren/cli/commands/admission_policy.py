@@ -62,7 +62,7 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists admission policies."""
-    from warren.client import admission_reports
+    from warren.reports import admission_reports
 
     with common.client(options) as client:
         views = client.list_admission_policies(stale=options.stale)
@@ -81,7 +81,7 @@ def ls(options: Options) -> int:
 
 def inspect(options: Options) -> int:
     """Prints the details of policies, with the existing objects that violate them."""
-    from warren.client import admission_reports
+    from warren.reports import admission_reports
 
     with common.client(options) as client:
         views = [

@@ -69,7 +69,8 @@ def apply(options: Options) -> int:
 
 def wait_and_report(options: Options, client: "Client", applied: "DeclarationApplied") -> int:
     """Waits for the applied changes, unless `--detach` is set, and prints the results."""
-    from warren.client import declarations, imported_files, rollouts
+    from warren.client import declarations, rollouts
+    from warren.client.readiness import imported_files
 
     for line in _undeclared_keys_lines(options, applied):
         common.print_stderr(line)

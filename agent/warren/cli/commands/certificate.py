@@ -41,7 +41,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def list_certificates(options: Options) -> int:
     """Lists certificates."""
-    from warren.client import reports
+    from warren.reports import route_reports
 
     with common.client(options) as client:
         found = client.list_certificates(stale=options.stale)
@@ -58,7 +58,7 @@ def list_certificates(options: Options) -> int:
         for view in found
     ]
     headers = ("SECRET", "HOSTS", "STATE", "EXPIRES", "RENEWS", "ROUTES", "PROBLEM")
-    return listing.show(options, [reports.certificate(view) for view in found], headers, rows)
+    return listing.show(options, [route_reports.certificate(view) for view in found], headers, rows)
 
 
 def renew(options: Options) -> int:

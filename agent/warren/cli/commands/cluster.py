@@ -138,13 +138,13 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def info(options: Options) -> int:
     """Prints a summary of the cluster and a table of its managers."""
-    from warren.client import reports
     from warren.model import cluster_warnings
+    from warren.reports import cluster_reports
 
     with common.client(options) as client:
         view = client.get_cluster(stale=options.stale, members=True)
     if options.output != "table":
-        return common.show_data(options, reports.cluster(view))
+        return common.show_data(options, cluster_reports.cluster(view))
     storage = view.store or StoreView()
     renamed = ETCD_HEADERS if storage.engine is StoreEngine.ETCD else {}
     headers = [renamed.get(each, each) for each in MEMBER_HEADERS]
@@ -215,26 +215,26 @@ def rotate_ca(options: Options) -> int:
 
 def create_token(options: Options) -> int:
     """Creates a join token and prints it. The value cannot be retrieved again."""
-    from warren.client import reports
+    from warren.reports import credential_reports
 
     with common.client(options) as client:
         created = client.create_join_token(NodeRole(options.role), options.expires)
     if options.output != "table":
-        return common.show_data(options, reports.join_token(created))
+        return common.show_data(options, credential_reports.join_token(created))
     print(created.token)
     return 0
 
 
 def list_tokens(options: Options) -> int:
     """Lists join tokens."""
-    from warren.client import reports
+    from warren.reports import credential_reports
 
     with common.client(options) as client:
         tokens = client.list_join_tokens()
     rows = [
         (token.id, token.role.value, token.expires_at.isoformat(" ", "minutes")) for token in tokens
     ]
-    data = [reports.join_token(token) for token in tokens]
+    data = [credential_reports.join_token(token) for token in tokens]
     return listing.show(options, data, ("ID", "ROLE", "EXPIRES"), rows)
 
 

@@ -60,12 +60,12 @@ def add_lease_option(parser: argparse.ArgumentParser) -> None:
 
 def show(options: Options) -> int:
     """Lists the leases that are not free."""
-    from warren.client import reports
+    from warren.reports import cluster_reports
 
     with common.client(options) as client:
         found = client.list_leases()
     headers = ("LEASE", "HOLDER", "REASON", "EXPIRES", "JOB", "UNFINISHED NODES")
-    data = [reports.lease(view) for view in found]
+    data = [cluster_reports.lease(view) for view in found]
     return listing.show(options, data, headers, [_row(view) for view in found])
 
 

@@ -34,7 +34,8 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def rebalance(options: Options) -> int:
     """Rebalances tasks and prints each move as it happens."""
-    from warren.client import rebalances, reports
+    from warren.client import rebalances
+    from warren.reports import node_reports
 
     shows = options.output == "table"
     with common.client(options) as client:
@@ -52,7 +53,7 @@ def rebalance(options: Options) -> int:
     for warning in done.warnings:
         common.print_stderr(warning)
     if not shows:
-        return common.show_data(options, reports.rebalanced(done))
+        return common.show_data(options, node_reports.rebalanced(done))
     for text in done.waiting:
         common.print_stderr(text)
     if not done.moves:

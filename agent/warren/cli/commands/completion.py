@@ -121,10 +121,13 @@ def _service_names() -> list[str]:
 
 
 def _stack_names() -> list[str]:
-    from warren.client import connect, stacks
+    from warren.client import connect
+    from warren.reports import stack_reports
 
     with connect(timeout=1.0) as client:
-        return [stack.name for stack in stacks.of_services(client.list_services(summary=True))]
+        return [
+            stack.name for stack in stack_reports.of_services(client.list_services(summary=True))
+        ]
 
 
 def _job_names() -> list[str]:

@@ -58,7 +58,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists custom resources."""
-    from warren.client import custom_resource_reports as reports
+    from warren.reports import custom_resource_reports as reports
 
     with common.client(options) as client:
         found = client.list_custom_resources(options.custom_kind, stale=options.stale)
@@ -78,7 +78,7 @@ def ls(options: Options) -> int:
 
 def inspect(options: Options) -> int:
     """Prints the details of custom resources."""
-    from warren.client import custom_resource_reports
+    from warren.reports import custom_resource_reports
 
     keys = list(map(split_key, options.custom_resource))
     with common.client(options) as client:
@@ -101,7 +101,7 @@ def apply(options: Options) -> int:
 
 def wait(options: Options) -> int:
     """Waits until custom resources are ready."""
-    from warren.client import custom_resource_waits
+    from warren.client.readiness import custom_resource_waits
 
     keys = list(map(split_key, options.custom_resource))
     with common.client(options) as client:
@@ -113,7 +113,8 @@ def wait(options: Options) -> int:
 
 def rm(options: Options) -> int:
     """Removes custom resources, and waits for the controllers of controlled kinds."""
-    from warren.client import custom_resource_waits, declarations
+    from warren.client import declarations
+    from warren.client.readiness import custom_resource_waits
 
     keys = {text: split_key(text) for text in options.custom_resource}
     removing = []

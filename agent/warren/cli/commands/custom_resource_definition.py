@@ -36,7 +36,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists definitions."""
-    from warren.client import custom_resource_reports
+    from warren.reports import custom_resource_reports
 
     with common.client(options) as client:
         views = client.list_custom_resource_definitions(stale=options.stale)
@@ -50,7 +50,7 @@ def ls(options: Options) -> int:
 
 def inspect(options: Options) -> int:
     """Prints the details of definitions."""
-    from warren.client import custom_resource_reports
+    from warren.reports import custom_resource_reports
 
     with common.client(options) as client:
         views = [

@@ -31,14 +31,14 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def events(options: Options) -> int:
     """Prints events as they arrive, one line or JSON object each."""
-    from warren.client import reports
+    from warren.reports import change_reports
 
     criteria = listing.filters(options, FIELDS)
     with common.client(options) as client:
         for event in client.events(
             service=options.service, since=options.since, follow=options.follow
         ):
-            data = reports.event(event)
+            data = change_reports.event(event)
             if not listing.matches(data, criteria):
                 continue
             if options.output == "table":

@@ -62,7 +62,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def list_identities(options: Options) -> int:
     """Lists the identities of tasks."""
-    from warren.client import identities
+    from warren.reports import identity_reports
 
     with common.client(options) as client:
         found = client.list_identities(options.service)
@@ -71,23 +71,23 @@ def list_identities(options: Options) -> int:
         for v in found
     ]
     headers = ("TASK", "NODE", "IDENTITY", "STATE", "EXPIRES", "PROBLEM")
-    return listing.show(options, [identities.report(view) for view in found], headers, rows)
+    return listing.show(options, [identity_reports.report(view) for view in found], headers, rows)
 
 
 def show_ca(options: Options) -> int:
     """Prints a summary of the identity CA, or its certificates."""
-    from warren.client import identities
+    from warren.reports import identity_reports
 
     with common.client(options) as client:
         view = client.get_identity_ca()
     if options.output != "table" and not options.pem:
-        return common.show_data(options, identities.ca_report(view))
+        return common.show_data(options, identity_reports.ca_report(view))
     if not view.certificates:
         raise NotFound(NO_CA)
     if options.pem:
         print(view.certificates, end="")
         return 0
-    status = identities.rotation_status(view)
+    status = identity_reports.rotation_status(view)
     common.print_fields(
         [
             ("Trust domain", view.trust_domain),
@@ -105,7 +105,8 @@ def show_ca(options: Options) -> int:
 
 def rotate_ca(options: Options) -> int:
     """Starts a rotation, and waits until it finishes or is only waiting for its overlap."""
-    from warren.client import identities
+    from warren.client.readiness import identity_waits
+    from warren.reports import identity_reports
 
     is_table = options.output == "table"
     with common.client(options) as client:
@@ -114,19 +115,21 @@ def rotate_ca(options: Options) -> int:
         )
         before = view = client.get_identity_ca()
         if options.wait_timeout and not options.dry_run:
-            view = identities.wait_rotated(
+            view = identity_waits.wait_rotated(
                 client,
                 overlap=options.overlap,
                 timeout=options.wait_timeout,
                 on_progress=lambda line: print(line, flush=True) if is_table else None,
             )
     if not is_table:
-        return common.show_data(options, {"changed": changed, "ca": identities.ca_report(view)})
+        return common.show_data(
+            options, {"changed": changed, "ca": identity_reports.ca_report(view)}
+        )
     if not view.certificates:
         print(f"unchanged: {NO_CA}")
     elif options.dry_run:
         print(f"{'the identity CA would be rotated' if changed else 'unchanged'} (dry run)")
-    elif status := identities.rotation_status(view):
+    elif status := identity_reports.rotation_status(view):
         print(f"{status}; run warren identity ca to follow the progress")
     else:
         print(

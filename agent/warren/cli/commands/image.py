@@ -76,8 +76,8 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def push(options: Options) -> int:
     """Pushes an image, and prints how much was sent."""
-    from warren.client import image_reports
     from warren.images.sources import open_image
+    from warren.reports import image_reports
 
     if options.source == "-" and sys.stdin.isatty():
         raise InvalidInput("- means an image archive, but standard input is a terminal")
@@ -115,7 +115,7 @@ def _summary(pushed: ImagePush, *, dry_run: bool) -> str:
 
 def ls(options: Options) -> int:
     """Lists pushed images, with one row for each name."""
-    from warren.client import image_reports
+    from warren.reports import image_reports
 
     with common.client(options) as client:
         views = client.list_pushed_images(stale=options.stale)
@@ -159,7 +159,7 @@ def rm(options: Options) -> int:
 
 def prune(options: Options) -> int:
     """Removes old images, and prints each of them."""
-    from warren.client import image_reports
+    from warren.reports import image_reports
 
     with common.client(options) as client:
         views = client.prune_pushed_images(

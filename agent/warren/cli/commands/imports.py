@@ -68,7 +68,7 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists imports."""
-    from warren.client import import_reports
+    from warren.reports import import_reports
 
     with common.client(options) as client:
         views = client.list_imports(stale=options.stale)
@@ -77,7 +77,7 @@ def ls(options: Options) -> int:
 
 def rows(views: Iterable[ImportView]) -> list[tuple[str, ...]]:
     """Returns one table row per import, matching `HEADERS`."""
-    from warren.client import import_reports
+    from warren.reports import import_reports
 
     return [
         (
@@ -94,7 +94,7 @@ def rows(views: Iterable[ImportView]) -> list[tuple[str, ...]]:
 
 def inspect(options: Options) -> int:
     """Prints the details of imports."""
-    from warren.client import import_reports
+    from warren.reports import import_reports
 
     with common.client(options) as client:
         views = [client.get_import(name, stale=options.stale) for name in options.import_name]
@@ -150,11 +150,12 @@ def _manifest(options: Options, name: str) -> dict[str, Any]:
 
 
 def _report(options: Options, client: "Client", applied: ImportApplied) -> int:
-    from warren.client import import_reports
+    from warren.client.readiness import import_waits
+    from warren.reports import import_reports
 
     name, view = applied.after.name, applied.view
     if options.wait and not options.dry_run:
-        view = import_reports.wait_served(client, name, options.wait_timeout)
+        view = import_waits.wait_served(client, name, options.wait_timeout)
     if options.output != "table":
         planned = {"import": name, **deploy.change_data(applied), **deploy.notes_data(applied)}
         return common.show_data(

@@ -117,6 +117,7 @@ def _wait_for_run(options: Options, client: "Client", response: RunActed) -> int
     A failed run returns the exit code of the failed process, or 1 if no process failed.
     """
     from warren.client import runs
+    from warren.reports import run_reports
 
     with ProgressLine() as progress:
         view = runs.wait_run(
@@ -128,7 +129,7 @@ def _wait_for_run(options: Options, client: "Client", response: RunActed) -> int
         )
     reason = runs.failure(view)
     if options.output != "table":
-        common.show_data(options, {"changed": response.changed, "run": runs.report(view)})
+        common.show_data(options, {"changed": response.changed, "run": run_reports.report(view)})
     elif not reason:
         print(f"{view.service}: run {view.run.number} succeeded after {_duration(view)}")
     if not reason:
@@ -140,7 +141,7 @@ def _wait_for_run(options: Options, client: "Client", response: RunActed) -> int
 
 def list_runs(options: Options) -> int:
     """Lists the latest run of each job, or all retained runs of one job."""
-    from warren.client import runs
+    from warren.reports import run_reports
 
     with common.client(options) as client:
         views = client.list_runs(options.job, stale=options.stale)
@@ -171,7 +172,7 @@ def list_runs(options: Options) -> int:
         "INITIATOR",
         "MESSAGE",
     )
-    entries = [(row, runs.report(view)) for row, view in zip(rows, views, strict=True)]
+    entries = [(row, run_reports.report(view)) for row, view in zip(rows, views, strict=True)]
     # Jobs without runs appear only in the table: programs that read the JSON or --quiet output
     # expect runs.
     entries += (
@@ -185,20 +186,20 @@ def list_runs(options: Options) -> int:
 
 def _never_run_row(job: Service) -> tuple[tuple[str, ...], dict[str, Any]]:
     """Returns the row of a job without runs, and the fields that `--filter` can match."""
-    from warren.client import reports
+    from warren.reports import service_reports
 
     name, state = job.spec.name, "never run"
-    when = reports.task_summary(0, 0, 0, schedule=reports.schedule_of(job.spec))
+    when = service_reports.task_summary(0, 0, 0, schedule=service_reports.schedule_of(job.spec))
     return (name, "-", state, "-", "-", "-", "-", "-", when), {"job": name, "state": state}
 
 
 def show(options: Options) -> int:
     """Prints a run with its tasks."""
-    from warren.client import runs
+    from warren.reports import run_reports
 
     with common.client(options) as client:
         view = client.get_run(options.job, options.number, stale=options.stale)
-    return common.show_data(options, runs.report(view))
+    return common.show_data(options, run_reports.report(view))
 
 
 def cancel(options: Options) -> int:
@@ -221,11 +222,13 @@ def show_logs(options: Options) -> int:
 
 
 def _print_result(options: Options, response: RunActed, done: str) -> int:
-    from warren.client import runs
+    from warren.reports import run_reports
 
     view = response.view
     if options.output != "table":
-        return common.show_data(options, {"changed": response.changed, "run": runs.report(view)})
+        return common.show_data(
+            options, {"changed": response.changed, "run": run_reports.report(view)}
+        )
     if not response.changed:
         state = "is still in progress" if view.run.live else f"is already {view.run.state.value}"
         if view.run.state in (RunState.SUCCEEDED, RunState.FAILED):

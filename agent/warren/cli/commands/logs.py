@@ -13,14 +13,13 @@ from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import log_streams
 from warren.cli.output.log_streams import LogSource
-from warren.core import log_sources
+from warren.core.services import log_sources
 from warren.model.errors import InvalidInput, NotFound
 from warren.model.units import parse_duration
 
 if TYPE_CHECKING:
     from warren.client import Client
-    from warren.client.answers import LogLine
-    from warren.model.views import ServiceView
+    from warren.model.views import LogLine, ServiceView
 
 COLORS = (36, 33, 32, 35, 34, 96, 93, 92, 95, 94)
 """The ANSI color codes for task names. Red is left out because it indicates failure."""
@@ -131,9 +130,9 @@ def _task_name(task_id: str) -> str:
 
 
 def _print_object(line: "LogLine", task: str) -> None:
-    from warren.client import reports
+    from warren.reports import service_reports
 
-    print(json.dumps(reports.log_line(line, task), ensure_ascii=False), flush=True)
+    print(json.dumps(service_reports.log_line(line, task), ensure_ascii=False), flush=True)
 
 
 class _Printer:
@@ -155,7 +154,7 @@ class _Printer:
 
     def print(self, line: "LogLine", task: str) -> None:
         """Prints a line to stdout, or to stderr if the task wrote it to stderr."""
-        from warren.client import reports
+        from warren.model import units
 
         stream = sys.stderr if line.stderr else sys.stdout
         self._first_task = self._first_task or line.task_id
@@ -164,7 +163,7 @@ class _Printer:
         self._shows_revisions |= line.revision != first_revision
         before = self._prefix(task, line.revision, stream) if self._shows_names else ""
         if self._timestamps:
-            before += f"{reports.time_text(line.time)} "
+            before += f"{units.format_time(line.time)} "
         if stream.isatty():
             print(f"{before}{line.line.decode(errors='replace')}", file=stream, flush=True)
         else:

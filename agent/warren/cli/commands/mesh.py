@@ -30,12 +30,12 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def status(options: Options) -> int:
     """Probes the mesh, prints the results, and returns 1 if there are problems."""
-    from warren.client import reports
+    from warren.reports import mesh_reports
 
     with common.client(options) as client:
         view = client.measure_mesh(nodes=options.node, timeout=max(options.timeout, 20.0))
     table = _link_table if options.node else _sample_table if view.sampled else _matrix
-    report = reports.mesh(view)
+    report = mesh_reports.mesh(view)
     common.show(options, report, *table(view))
     if view.sampled:
         hint = "" if options.node else "; to test all links of a node, run warren mesh status NODE"

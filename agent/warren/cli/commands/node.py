@@ -177,7 +177,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists nodes."""
-    from warren.client import reports
+    from warren.reports import node_reports
 
     with common.client(options) as client:
         views = client.list_nodes(stale=options.stale)
@@ -196,7 +196,7 @@ def ls(options: Options) -> int:
         *(("RUNTIME",) if has_portable else ()),
         "MESSAGE",
     )
-    data = [reports.node(view) if listing.needs_data(options) else {} for view in views]
+    data = [node_reports.node(view) if listing.needs_data(options) else {} for view in views]
     rows = [_row(view, with_runtime=has_portable, with_devices=has_devices) for view in views]
     listing.show(options, data, headers, rows)
     if options.output == "table" and not options.quiet and (hint := _refresh_hint(views)):
@@ -207,10 +207,12 @@ def ls(options: Options) -> int:
 
 def inspect(options: Options) -> int:
     """Prints the details of nodes."""
-    from warren.client import reports
+    from warren.reports import node_reports
 
     with common.client(options) as client:
-        data = [reports.node(client.get_node(name, stale=options.stale)) for name in options.node]
+        data = [
+            node_reports.node(client.get_node(name, stale=options.stale)) for name in options.node
+        ]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

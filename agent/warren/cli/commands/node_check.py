@@ -25,7 +25,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def check(options: Options) -> int:
     """Prints each node's result as soon as it arrives. The exit code is 1 unless all passed."""
-    from warren.client import node_check_calls
+    from warren.client.calls import node_check_calls
 
     checks = []
     with common.client(options) as client:

@@ -29,12 +29,12 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def images(options: Options) -> int:
     """Lists images."""
-    from warren.client import reports
+    from warren.reports import node_reports
 
     with common.client(options) as client:
         views = sorted(client.list_images(options.node), key=lambda view: view.node)
     rows = [_row(view.node, image) for view in views for image in view.images]
-    common.show(options, [reports.node_images(view) for view in views], HEADERS, rows)
+    common.show(options, [node_reports.node_images(view) for view in views], HEADERS, rows)
     for view in views:
         common.print_stderr(f"{view.node}: {view.trouble or _disk_usage(view)}")
     return int(bool(options.node) and any(view.trouble for view in views))
@@ -42,7 +42,7 @@ def images(options: Options) -> int:
 
 def prune(options: Options) -> int:
     """Removes unused images, and prints each node's result as soon as it arrives."""
-    from warren.client import reports
+    from warren.reports import node_reports
 
     if bool(options.node) == options.all:
         raise InvalidInput("specify either node names or --all", path="node")
@@ -54,7 +54,7 @@ def prune(options: Options) -> int:
                 _print_pruned(view, dry_run=options.dry_run)
     if options.output != "table":
         done.sort(key=lambda view: view.node)
-        common.show_data(options, [reports.node_images(view) for view in done])
+        common.show_data(options, [node_reports.node_images(view) for view in done])
     return int(any(view.trouble for view in done))
 
 

@@ -93,7 +93,7 @@ def _add_accept_options(parser: Parser) -> None:
 
 def invite(options: Options) -> int:
     """Creates an invitation. Only the token goes to stdout, so that it can be piped."""
-    from warren.client import peering_reports
+    from warren.reports import peering_reports
 
     name = options.peering
     with common.client(options) as client:
@@ -154,7 +154,8 @@ def _token(options: Options) -> str:
 
 
 def _wait_linked(options: Options, client: "Client", name: str) -> None:
-    from warren.client import peering_reports, peering_waits
+    from warren.client.readiness import peering_waits
+    from warren.reports import peering_reports
 
     view = peering_waits.wait_linked(
         client,
@@ -170,7 +171,7 @@ def _wait_linked(options: Options, client: "Client", name: str) -> None:
 
 def ls(options: Options) -> int:
     """Lists peerings."""
-    from warren.client import peering_reports
+    from warren.reports import peering_reports
 
     with common.client(options) as client:
         views = client.list_peerings(stale=options.stale)
@@ -197,7 +198,7 @@ def _links(view: PeeringView) -> str:
 
 def inspect(options: Options) -> int:
     """Prints the details of peerings."""
-    from warren.client import peering_reports
+    from warren.reports import peering_reports
 
     with common.client(options) as client:
         views = [client.get_peering(name, stale=options.stale) for name in options.peering]
@@ -233,7 +234,7 @@ def rm(options: Options) -> int:
 
 
 def _print_change(options: Options, name: str, change: PeeringChange, verb: str) -> int:
-    from warren.client import peering_reports
+    from warren.reports import peering_reports
 
     assert change.after is not None
     if options.output != "table":

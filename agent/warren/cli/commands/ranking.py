@@ -43,7 +43,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists rankings."""
-    from warren.client import ranking_reports
+    from warren.reports import ranking_reports
 
     with common.client(options) as client:
         views = client.list_rankings(stale=options.stale)
@@ -64,7 +64,7 @@ def ls(options: Options) -> int:
 
 def inspect(options: Options) -> int:
     """Prints the details of rankings."""
-    from warren.client import ranking_reports
+    from warren.reports import ranking_reports
 
     with common.client(options) as client:
         views = [client.get_ranking(name, stale=options.stale) for name in options.ranking_name]
@@ -74,7 +74,7 @@ def inspect(options: Options) -> int:
 
 def write(options: Options) -> int:
     """Creates a ranking, or replaces all of its contents."""
-    from warren.client import ranking_reports
+    from warren.reports import ranking_reports
 
     spec, _ = manifest.parse(RankingSpec, _manifest(options), "ranking")
     with common.client(options) as client:

@@ -111,7 +111,7 @@ def _add_action_options(parser: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists the latest rollout of each service, or the recent rollouts of one service."""
-    from warren.client import reports
+    from warren.reports import rollout_reports
 
     with common.client(options) as client:
         views = client.list_rollouts(options.service, live=options.live, stale=options.stale)
@@ -140,7 +140,7 @@ def ls(options: Options) -> int:
         "AGE",
         "MESSAGE",
     )
-    return listing.show(options, [reports.rollout(view) for view in views], headers, rows)
+    return listing.show(options, [rollout_reports.rollout(view) for view in views], headers, rows)
 
 
 def status(options: Options) -> int:
@@ -234,13 +234,13 @@ def _watch(options: Options, client: "Client") -> int:
 
 def _print_update(options: Options, view: RolloutView) -> None:
     """Prints one update of a watch, as a JSON line or a YAML document."""
-    from warren.client import reports
+    from warren.reports import rollout_reports
 
     if options.output == "json":
-        print(json.dumps(reports.rollout(view), ensure_ascii=False), flush=True)
+        print(json.dumps(rollout_reports.rollout(view), ensure_ascii=False), flush=True)
     else:
         print("---")
-        common.show_data(options, reports.rollout(view))
+        common.show_data(options, rollout_reports.rollout(view))
 
 
 def _wait_and_report(options: Options, client: "Client", response: RolloutActed) -> int:
@@ -265,12 +265,12 @@ def _wait_and_report(options: Options, client: "Client", response: RolloutActed)
 
 
 def _print_result(options: Options, response: RolloutActed, view: RolloutView) -> int:
-    from warren.client import reports
+    from warren.reports import rollout_reports
 
     for warning in response.warnings:
         common.print_stderr(f"{view.service}: {warning}")
     if options.output != "table":
-        data = {"changed": response.changed, "rollout": reports.rollout(view)}
+        data = {"changed": response.changed, "rollout": rollout_reports.rollout(view)}
         return common.show_data(options, {**data, "plan": list(response.plan)})
     would = "would be " if options.dry_run and response.changed else ""
     result = "changed" if response.changed else "unchanged"
@@ -285,9 +285,9 @@ def _print_result(options: Options, response: RolloutActed, view: RolloutView) -
 
 
 def _show(options: Options, view: RolloutView) -> None:
-    from warren.client import reports
+    from warren.reports import rollout_reports
 
     if options.output != "table":
-        common.show_data(options, reports.rollout(view))
+        common.show_data(options, rollout_reports.rollout(view))
     else:
         print("\n".join(rollout_text.status_lines(view, datetime.now(UTC))))

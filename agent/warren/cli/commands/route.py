@@ -64,11 +64,13 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists routes."""
-    from warren.client import reports
+    from warren.reports import route_reports
 
     with common.client(options) as client:
         views = client.list_routes(stale=options.stale)
-    return listing.show(options, [reports.route(view) for view in views], HEADERS, rows(views))
+    return listing.show(
+        options, [route_reports.route(view) for view in views], HEADERS, rows(views)
+    )
 
 
 def rows(views: Iterable[RouteView]) -> list[tuple[str, ...]]:
@@ -95,11 +97,11 @@ def _certificate_state(view: RouteView) -> str:
 
 def inspect(options: Options) -> int:
     """Prints the details of routes."""
-    from warren.client import reports
+    from warren.reports import route_reports
 
     with common.client(options) as client:
         views = [client.get_route(name, stale=options.stale) for name in options.route]
-    data = [reports.route(view) for view in views]
+    data = [route_reports.route(view) for view in views]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

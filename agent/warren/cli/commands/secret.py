@@ -51,22 +51,22 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists secrets."""
-    from warren.client import reports
+    from warren.reports import file_reports
 
     with common.client(options) as client:
         views = client.list_secrets(stale=options.stale)
     return listing.show(
-        options, [reports.secret(view) for view in views], *versioned_values.table(views)
+        options, [file_reports.secret(view) for view in views], *versioned_values.table(views)
     )
 
 
 def inspect(options: Options) -> int:
     """Prints the details of secrets."""
-    from warren.client import reports
+    from warren.reports import file_reports
 
     with common.client(options) as client:
         views = [client.get_secret(name, stale=options.stale) for name in options.secret_name]
-    data = [reports.secret(view) for view in views]
+    data = [file_reports.secret(view) for view in views]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

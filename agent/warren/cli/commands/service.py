@@ -108,7 +108,7 @@ def ls(options: Options) -> int:
 
 def show(options: Options, views: Sequence[ServiceView]) -> int:
     """Prints a list of services."""
-    from warren.client import reports
+    from warren.reports import service_reports
 
     rows = [
         (
@@ -121,7 +121,7 @@ def show(options: Options, views: Sequence[ServiceView]) -> int:
         )
         for view in views
     ]
-    data = [reports.service(view) if listing.needs_data(options) else {} for view in views]
+    data = [service_reports.service(view) if listing.needs_data(options) else {} for view in views]
     headers = ("NAME", "REVISION", "TASKS", "IMAGE", "PORTS", "STATUS")
     return listing.show(options, data, headers, rows)
 
@@ -133,7 +133,7 @@ def _tasks(view: ServiceView) -> str:
 
 
 def _state(view: ServiceView) -> str:
-    from warren.client import job_results
+    from warren.reports import job_results
 
     service, status = view.service, view.status
     if service.spec.is_job:
@@ -158,7 +158,7 @@ def ps(options: Options) -> int:
 
 def show_tasks(options: Options, views: Sequence[ServiceView]) -> int:
     """Prints the tasks of the given services, with an MTLS column if any of them has a proxy."""
-    from warren.client import reports
+    from warren.reports import service_reports
 
     proxies = any(task.template.proxy is not None for view in views for task in view.tasks)
     rows = [
@@ -178,7 +178,7 @@ def show_tasks(options: Options, views: Sequence[ServiceView]) -> int:
         for view in views
         for task, node in zip(view.tasks, view.node_names, strict=True)
     ]
-    data = [task for view in views for task in reports.tasks(view)]
+    data = [task for view in views for task in service_reports.tasks(view)]
     mtls = ["MTLS"] if proxies else []
     headers = ("NAME", "ID", "NODE", "REVISION", "DESIRED", "STATE", "HEALTH", *mtls, "MESSAGE")
     for view in views:
@@ -188,11 +188,13 @@ def show_tasks(options: Options, views: Sequence[ServiceView]) -> int:
 
 def inspect(options: Options) -> int:
     """Prints the details of services, including their tasks."""
-    from warren.client import reports
+    from warren.reports import service_reports
 
     with common.client(options) as client:
         views = [client.get_service(name, stale=options.stale) for name in options.service]
-    data = [{**reports.service(view), "tasks": reports.tasks(view)} for view in views]
+    data = [
+        {**service_reports.service(view), "tasks": service_reports.tasks(view)} for view in views
+    ]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 
@@ -228,7 +230,7 @@ def update(options: Options) -> int:
 
 def history(options: Options) -> int:
     """Lists revisions and their status, newest first."""
-    from warren.client import reports
+    from warren.reports import rollout_reports
 
     with common.client(options) as client:
         found = client.get_history(options.service, stale=options.stale)
@@ -244,7 +246,7 @@ def history(options: Options) -> int:
         for each in found.revisions
     ]
     headers = ("REVISION", "IMAGE", "AGE", "TASKS", "STATUS", "REASON")
-    return common.show(options, reports.history(found), headers, rows)
+    return common.show(options, rollout_reports.history(found), headers, rows)
 
 
 def _revision_status(view: RevisionView) -> str:
@@ -275,7 +277,8 @@ def scale(options: Options) -> int:
 
 def restart(options: Options) -> int:
     """Restarts services one at a time, waiting for each to finish."""
-    from warren.client import reports, restarts
+    from warren.client import restarts
+    from warren.reports import service_reports
 
     with common.client(options) as client:
         for name in options.service:
@@ -295,7 +298,7 @@ def restart(options: Options) -> int:
                     on_warning=common.print_stderr,
                 )
             status = view.status
-            counts = reports.task_summary(status.running, status.desired, status.complete)
+            counts = service_reports.task_summary(status.running, status.desired, status.complete)
             print(f"{name}: restarted, {counts}", flush=True)
     return 0
 

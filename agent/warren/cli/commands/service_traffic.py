@@ -34,7 +34,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def traffic(options: Options) -> int:
     """Measures the calls for one window, and prints a row for each caller, callee and port."""
-    from warren.client import traffic_reports
+    from warren.reports import traffic_reports
 
     with common.client(options) as client:
         graph = client.measure_traffic(options.service, window=options.window)

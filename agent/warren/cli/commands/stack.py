@@ -11,8 +11,8 @@ from warren.cli.output import listing
 from warren.model.provenance import ObjectKind
 
 if TYPE_CHECKING:
-    from warren.client.stacks import Stack
     from warren.model.declarations import PrunedObject
+    from warren.reports.stack_reports import Stack
 
 HEADERS = ("NAME", "SERVICES", "TASKS", "STATUS")
 
@@ -47,10 +47,10 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists stacks, with the reason for each stack that is not running."""
-    from warren.client import stacks
+    from warren.reports import stack_reports
 
     with common.client(options) as client:
-        found = stacks.of_services(client.list_services(stale=options.stale, summary=True))
+        found = stack_reports.of_services(client.list_services(stale=options.stale, summary=True))
     data = [_data(stack) for stack in found]
     rows = [
         (
@@ -65,7 +65,7 @@ def ls(options: Options) -> int:
 
 
 def _failed_jobs(stack: "Stack") -> str:
-    from warren.client import job_results
+    from warren.reports import job_results
 
     failures = ((v.service.spec.name, job_results.last_failure(v.service)) for v in stack.services)
     return "; ".join(f"{name}: {failure}" for name, failure in failures if failure)
@@ -88,11 +88,11 @@ def _data(stack: "Stack") -> dict[str, Any]:
 
 def list_services(options: Options) -> int:
     """Lists the services of a stack."""
-    from warren.client import stacks
+    from warren.reports import stack_reports
 
     with common.client(options) as client:
         views = client.list_services(stale=options.stale, summary=True)
-    return service.show(options, stacks.named(views, options.stack).services)
+    return service.show(options, stack_reports.named(views, options.stack).services)
 
 
 def ps(options: Options) -> int:

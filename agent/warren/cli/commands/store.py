@@ -42,7 +42,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def status(options: Options) -> int:
     """Prints one manager's view of the engine, and fails if that manager cannot write to it."""
-    from warren.client import reports
+    from warren.reports import cluster_reports
 
     with common.client(options) as client:
         view = client.get_store()
@@ -52,7 +52,7 @@ def status(options: Options) -> int:
         for warning in view.warnings:
             common.print_stderr(f"warning: {warning}")
     else:
-        common.show_data(options, reports.store(view))
+        common.show_data(options, cluster_reports.store(view))
     if view.error:
         raise Unavailable(view.error)
     return 0
@@ -60,7 +60,8 @@ def status(options: Options) -> int:
 
 def move(options: Options) -> int:
     """Moves the cluster to another engine, or checks that it can be moved."""
-    from warren.client import reports, store_moves
+    from warren.client import store_moves
+    from warren.reports import cluster_reports
 
     with common.client(options) as client:
         moved = client.move_store(
@@ -69,7 +70,7 @@ def move(options: Options) -> int:
     for warning in store_moves.warnings(moved):
         common.print_stderr(f"warning: {warning}")
     if options.output != "table":
-        return common.show_data(options, reports.store_moved(moved))
+        return common.show_data(options, cluster_reports.store_moved(moved))
     print(store_moves.summary(moved, dry_run=options.dry_run))
     return 0
 

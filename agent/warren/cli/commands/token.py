@@ -43,7 +43,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def create(options: Options) -> int:
     """Creates a token and prints it. The value cannot be retrieved again."""
-    from warren.client import reports
+    from warren.reports import credential_reports
 
     role = AccessRole(options.role)
     with common.client(options) as client:
@@ -51,14 +51,16 @@ def create(options: Options) -> int:
             options.name, role=role, valid=options.ttl, controls=options.controls
         )
     if options.output != "table":
-        return common.show_data(options, {**reports.access(created.access), "token": created.text})
+        return common.show_data(
+            options, {**credential_reports.access(created.access), "token": created.text}
+        )
     print(created.text)
     return 0
 
 
 def ls(options: Options) -> int:
     """Lists tokens."""
-    from warren.client import reports
+    from warren.reports import credential_reports
 
     with common.client(options) as client:
         found = [each for each in client.list_accesses() if each.token_hash]
@@ -73,7 +75,7 @@ def ls(options: Options) -> int:
         for each in found
     ]
     headers = ("ID", "NAME", "ROLE", "ISSUER", "EXPIRES")
-    return listing.show(options, [reports.access(each) for each in found], headers, rows)
+    return listing.show(options, [credential_reports.access(each) for each in found], headers, rows)
 
 
 def revoke(options: Options) -> int:

@@ -94,7 +94,7 @@ def _measure(options: Options, client: "Client") -> Sequence["NodeUsage"]:
 
 
 def _show(options: Options, before: Sequence["NodeUsage"], after: Sequence["NodeUsage"]) -> None:
-    from warren.client import usage_reports
+    from warren.reports import usage_reports
 
     if options.nodes:
         columns, found = _NODE_COLUMNS, usage_reports.nodes(before, after)

@@ -30,7 +30,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def usage(options: Options) -> int:
     """Prints a row for each metric that was measured, or all points with `-o json`."""
-    from warren.client import usage_history_reports
+    from warren.reports import usage_history_reports
 
     kinds = ("node", "stack", "service", "task", "route")
     subject: dict[str, Any] = {kind: getattr(options, kind) or "" for kind in kinds}

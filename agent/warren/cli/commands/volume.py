@@ -116,11 +116,13 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists volumes."""
-    from warren.client import reports
+    from warren.reports import volume_reports
 
     with common.client(options) as client:
         views = client.list_volumes(stale=options.stale)
-    code = listing.show(options, [reports.volume(view) for view in views], HEADERS, rows(views))
+    code = listing.show(
+        options, [volume_reports.volume(view) for view in views], HEADERS, rows(views)
+    )
     for view in views:
         if view.data_missing or view.volume.hold is not None or view.volume.scaled_down:
             common.print_stderr(view.trouble)
@@ -159,11 +161,11 @@ def _location(volume: Volume) -> str:
 
 def inspect(options: Options) -> int:
     """Prints the details of volumes."""
-    from warren.client import reports
+    from warren.reports import volume_reports
 
     with common.client(options) as client:
         views = [client.get_volume(name, stale=options.stale) for name in options.volume_name]
-    data = [reports.volume(view) for view in views]
+    data = [volume_reports.volume(view) for view in views]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

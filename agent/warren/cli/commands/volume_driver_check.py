@@ -38,7 +38,7 @@ def check(options: Options) -> int:
     import asyncio
     import tempfile
 
-    from warren.drivers.volume_drivers import programs, registry
+    from warren.drivers.volumes.custom import programs, registry
     from warren.testing.driver_conformance import Candidate
 
     program = Path(options.file).absolute()

@@ -65,7 +65,7 @@ def _description(plan: VolumeMovePlan) -> str:
 
 
 def _follow(client: "Client", plan: VolumeMovePlan) -> None:
-    from warren.client import volume_moves
+    from warren.client.readiness import volume_moves
 
     name = plan.volumes[0]
     try:

@@ -13,7 +13,7 @@ from warren.model.errors import NotFound, WarrenError
 
 if TYPE_CHECKING:
     from warren.client import Client
-    from warren.client.answers import LogLine
+    from warren.model.views import LogLine
 
 _BUFFERED_LINES = 1000
 """The maximum number of lines that are buffered before they are printed."""

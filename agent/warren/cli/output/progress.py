@@ -108,11 +108,11 @@ class LiveDisplay:
 
 def describe(view: ServiceView) -> str:
     """Summarizes a service's status in one line: its task counts, or why it has not converged."""
-    from warren.client import reports
+    from warren.reports import service_reports
 
     name, status = view.service.spec.name, view.status
     if status.converged:
         counts = (status.running, status.desired, status.complete)
-        schedule = reports.schedule_of(view.service.spec)
-        return f"{name}: {reports.task_summary(*counts, schedule=schedule)}"
+        schedule = service_reports.schedule_of(view.service.spec)
+        return f"{name}: {service_reports.task_summary(*counts, schedule=schedule)}"
     return f"{name}: {status.reason}"

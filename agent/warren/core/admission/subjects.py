@@ -8,8 +8,8 @@ Commands of the control loops never get here. This module does not load CEL.
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 
-from warren.core import slot_volumes
 from warren.core.admission import holds
+from warren.core.volumes import slot_volumes
 from warren.model.admission import AdmissionPolicySpec
 from warren.model.custom_resources import CustomResourceSpec
 from warren.model.provenance import ObjectKey, ObjectKind

@@ -1,4 +1,4 @@
-"""Derives the autoscaler's events from a change to a service. `core/events.py` calls this."""
+"""Derives the autoscaler's events from a change to a service. `core/views/events.py` calls this."""
 
 from collections.abc import Iterator
 

@@ -10,9 +10,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
 
-from warren.core import names
 from warren.core.autoscaling import rates
 from warren.core.autoscaling.rates import Counter, Sample
+from warren.core.base import names
 from warren.model.autoscaling import PrometheusTarget, QueryResult
 from warren.model.nodes import Node, NodeState
 from warren.model.resources import Resources

@@ -12,10 +12,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
+from warren.core.base.decisions import earliest
 from warren.core.certificates import directories, renewal, requirements, sharing
 from warren.core.certificates.requirements import RoutesById
 from warren.core.certificates.sharing import NOT_SHARED, Sharing
-from warren.core.decisions import earliest
 from warren.model.certificates import AcmeSettings, Certificate, CertificateState
 from warren.model.errors import AuthorityUnavailable, WarrenError
 from warren.model.secrets import FileKind

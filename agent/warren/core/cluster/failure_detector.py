@@ -16,7 +16,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from math import inf
 
-from warren.core import names
+from warren.core.base import names
 from warren.core.cluster import outages
 from warren.model import units
 from warren.model.clusters import ClusterSpec

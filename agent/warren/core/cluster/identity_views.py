@@ -7,7 +7,7 @@ issued but never reached its task or proxy therefore counts as not renewed.
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 
-from warren.core import names
+from warren.core.base import names
 from warren.core.cluster import identity_names, identity_rotation
 from warren.core.cluster.identity_rotation import Reports
 from warren.model import identities

@@ -14,7 +14,7 @@ import heapq
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.model.assignments import Peer
 from warren.model.clusters import ClusterSpec
 from warren.model.conditions import ConditionState, Subsystem, subsystems_in

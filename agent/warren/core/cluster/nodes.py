@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta
 
+from warren.core.base.decisions import Decision
 from warren.core.cluster.failure_detector import Findings, check_once
-from warren.core.decisions import Decision
 from warren.model.nodes import Node, NodeState
 from warren.model.tasks import TaskState
 from warren.state.cluster import ClusterState

@@ -1,4 +1,4 @@
-"""Derives the events of peerings, links, imports and imported files. `core/events.py` calls this.
+"""Derives the events of peerings, links, imports and imported files.
 
 Only what changed between the two states is examined, so a local write costs nothing for each
 peering or import.
@@ -7,7 +7,8 @@ peering or import.
 from collections.abc import Iterator
 from datetime import datetime
 
-from warren.core.federation import files, sources
+from warren.core.base import imported_files
+from warren.core.federation import sources
 from warren.model.events import Event, EventKind
 from warren.model.imports import ImportSpec
 from warren.model.peerings import Peering
@@ -147,7 +148,7 @@ def _file_change(old: Versioned | None, new: Versioned) -> _Change | None:
     progress = new.imported
     if progress is None:
         return None
-    what = f"{files.kind_of(new).value} {new.spec.name}"
+    what = f"{imported_files.kind_of(new).value} {new.spec.name}"
     if new.newest_number > (old.newest_number if old is not None else 0):
         text = f"{what} version {new.newest_number} was imported from {new.spec.from_}"
         return EventKind.FILE_IMPORTED, text

@@ -3,7 +3,7 @@
 A peer sees only the calling cluster, so the caller's own node enforces an import's `allow_from`. It
 knows the addresses of its tasks before they are ready. A task reaches a link only through the
 virtual IP of an import that admits it. A task's proxy chooses endpoints itself, so it may also call
-the link addresses of its callees. `drivers/guard.py` enforces the result.
+the link addresses of its callees. `drivers/firewall/guard.py` enforces the result.
 """
 
 from collections.abc import Iterator, Mapping

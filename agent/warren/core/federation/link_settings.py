@@ -7,7 +7,7 @@ other cluster may use the same addresses and port for something else.
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv4Network
 
-from warren.core import names
+from warren.core.base import names
 from warren.core.cluster import allocator
 from warren.model import port_spans
 from warren.model.clusters import ClusterSpec

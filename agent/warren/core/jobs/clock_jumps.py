@@ -13,7 +13,7 @@ stall for days.
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from warren.core.decisions import CLOCK_SKEW, Decision
+from warren.core.base.decisions import CLOCK_SKEW, Decision
 from warren.core.jobs import schedules
 from warren.core.jobs.schedules import Schedule
 from warren.model.jobs import Calendar, ElapsedPeriod

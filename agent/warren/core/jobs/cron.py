@@ -20,7 +20,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from warren.core.decisions import Decision, is_in_future, merge_decisions
+from warren.core.base.decisions import Decision, is_in_future, merge_decisions
 from warren.core.jobs import clock_jumps, runs, schedules
 from warren.core.jobs.schedules import DueTimes, Schedule
 from warren.model.jobs import Calendar, Concurrency, JobPolicy, RunState, SkippedRuns

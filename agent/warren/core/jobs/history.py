@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from datetime import datetime
 
-from warren.core.decisions import Decision, earliest
+from warren.core.base.decisions import Decision, earliest
 from warren.model.services import Run, Service
 from warren.model.tasks import Task, TaskState
 from warren.state.commands import RemoveTask

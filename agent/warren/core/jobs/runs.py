@@ -28,9 +28,9 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
 
-from warren.core import names
-from warren.core.decisions import Decision, earliest, is_in_future, merge_decisions
-from warren.core.index import TasksByService, all_services
+from warren.core.base import names
+from warren.core.base.decisions import Decision, earliest, is_in_future, merge_decisions
+from warren.core.base.index import TasksByService, all_services
 from warren.core.placement import eligibility
 from warren.core.traffic import drain
 from warren.model.jobs import Concurrency, LostAction, RunState

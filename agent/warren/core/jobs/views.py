@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from warren.core import names, redaction
+from warren.core.base import names, redaction
 from warren.core.jobs import runs
 from warren.model.errors import NotFound
 from warren.model.events import EventKind

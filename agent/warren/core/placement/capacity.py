@@ -8,7 +8,7 @@ That does not hold for a stateful service, whose members may need each other for
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from warren.core import amounts
+from warren.core.base import amounts
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
 from warren.model.rollouts import UpdateOrder, UpdatePolicy

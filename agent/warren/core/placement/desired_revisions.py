@@ -24,7 +24,7 @@ on other nodes, which it does not compete for.
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 
-from warren.core import dependencies
+from warren.core.placement import dependencies
 from warren.core.placement.slots import Slot, is_expendable
 from warren.model.rollouts import Rollout, RolloutPhase, RolloutState, UpdateOrder
 from warren.model.services import Service, TaskTemplate, template_of

@@ -9,7 +9,6 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import chain
 
-from warren.core import image_volumes
 from warren.core.placement import (
     affinity_filters,
     device_filters,
@@ -20,6 +19,7 @@ from warren.core.placement import (
 from warren.core.placement.filters import NodeInfo
 from warren.core.placement.loads import millicpus
 from warren.core.placement.slots import Slot
+from warren.core.volumes import image_volumes
 from warren.model import containers, slot_templates
 from warren.model.nodes import Node
 from warren.model.services import Port, Service, TaskTemplate, template_of

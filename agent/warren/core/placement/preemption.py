@@ -20,9 +20,9 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from heapq import heapify, heappop, heapreplace
 
-from warren.core import names
-from warren.core.disruptions import DisruptionBudget, Eviction, budget_of
+from warren.core.base import names
 from warren.core.placement import filters, loads
+from warren.core.placement.disruptions import DisruptionBudget, Eviction, budget_of
 from warren.core.placement.filters import NodeInfo
 from warren.model import containers
 from warren.model.services import Port, Priority, RestartCondition

@@ -19,7 +19,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from operator import is_
 
-from warren.core import decisions
+from warren.core.base import decisions
 from warren.core.placement import (
     affinity_filters,
     desired_revisions,

@@ -19,13 +19,14 @@ from datetime import datetime, timedelta
 from functools import cached_property
 from itertools import islice
 
-from warren.core import decisions, dependencies, index
-from warren.core.decisions import Decision, Steps, earliest
-from warren.core.index import TasksByService
+from warren.core.base import decisions, index
+from warren.core.base.decisions import Decision, Steps, earliest
+from warren.core.base.index import TasksByService
 from warren.core.placement import (
     affinity_filters,
     architectures,
     condition_filters,
+    dependencies,
     eligibility,
     feature_filters,
     filters,

@@ -8,12 +8,13 @@ an older leader.
 from collections.abc import Callable, Collection, Iterator
 from datetime import datetime
 
-from warren.core import drain_status, names, orchestrator
+from warren.core.base import names
 from warren.core.jobs import runs
 from warren.core.placement import affinity_filters, eligibility, loads, scheduler
 from warren.core.placement.headroom import Headroom
-from warren.core.plans import services
+from warren.core.plans import drain_status, services
 from warren.core.plans.services import PLAN_LINES_MAX, TRUNCATED
+from warren.core.services import orchestrator
 from warren.core.volume_moves import drains
 from warren.model.nodes import Node
 from warren.model.tasks import Task

@@ -8,8 +8,8 @@ list a dependency after the service that needs it.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from warren.core import dependencies
-from warren.core.federation import files
+from warren.core.base import imported_files
+from warren.core.placement import dependencies
 from warren.core.specs import assumptions
 from warren.model.records import replace
 from warren.state import maps, references
@@ -39,7 +39,7 @@ def annotate(lines: tuple[str, ...], state: ClusterState, name: str) -> tuple[st
         kept = (line for line in lines if not line.startswith(NO_RUN))
         return (*kept, f"a run starts, because {dependent} depends on {name}")
     awaited = references.awaited(state, service.spec) if lines else ()
-    lines = (*(f"wait for {files.first_version(state, key)}" for key in awaited), *lines)
+    lines = (*(f"wait for {imported_files.first_version(state, key)}" for key in awaited), *lines)
     if not dependencies.is_waiting(state, service):
         return lines
     started = {job.spec.name for job in dependencies.jobs_to_run(state, service)}

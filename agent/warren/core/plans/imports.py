@@ -7,8 +7,8 @@ information is instead. A cluster without imports and exports gets no output.
 from collections.abc import Iterable, Iterator
 from datetime import datetime, timedelta
 
-from warren.core import names
-from warren.core.federation import import_views
+from warren.core.base import names
+from warren.core.plans import import_views
 from warren.core.specs import stack_specs
 from warren.core.traffic import network_policy
 from warren.model import stacks

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from itertools import count
 
-from warren.core import names
+from warren.core.base import names
 from warren.core.placement import preemption
 from warren.core.placement.headroom import Headroom
 from warren.core.plans.simulation import (

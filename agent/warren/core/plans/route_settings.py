@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from warren.core import names
+from warren.core.base import names
 from warren.core.traffic import call_pairs
 from warren.core.traffic.call_pairs import Transport
 from warren.model.services import ServiceSpec

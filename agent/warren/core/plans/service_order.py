@@ -6,8 +6,7 @@ same room. The real rollouts of a declaration overlap, so their tasks may get ot
 
 from collections.abc import Sequence
 
-from warren.core import dependencies
-from warren.core.placement import scheduler
+from warren.core.placement import dependencies, scheduler
 from warren.state import mounts
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutService, StartRollout

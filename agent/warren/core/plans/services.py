@@ -9,9 +9,9 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TypeVar
 
-from warren.core import discards, names, slot_volumes
+from warren.core.base import names
 from warren.core.jobs import cron
-from warren.core.plans import dependencies
+from warren.core.plans import dependencies, discards
 from warren.core.plans import rollouts as rollout_plans
 from warren.core.plans.simulation import (
     Simulation,
@@ -42,6 +42,7 @@ from warren.core.specs import (
     update_specs,
 )
 from warren.core.traffic import vips
+from warren.core.volumes import slot_volumes
 from warren.model import manifest, signals, units, update_overrides
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.records import replace_if_changed

@@ -10,9 +10,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from warren.core import orchestrator
-from warren.core.orchestrator import NewId
 from warren.core.placement import loads, preemption, scheduler, slots
+from warren.core.services import orchestrator
+from warren.core.services.orchestrator import NewId
 from warren.model.records import replace
 from warren.model.services import Service
 from warren.model.tasks import DesiredState, Health, Task, TaskState

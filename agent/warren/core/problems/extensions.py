@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from datetime import datetime
 
-from warren.core import names, rankings
-from warren.core.placement import ranking_filters
+from warren.core.base import names
+from warren.core.placement import ranking_filters, rankings
 from warren.core.problems.problem import Kind, Problem, Subject
 from warren.model.custom_resources import CustomResource
 from warren.state.cluster import ClusterState

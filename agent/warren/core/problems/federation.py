@@ -3,7 +3,9 @@
 from collections.abc import Iterator
 from datetime import datetime
 
-from warren.core.federation import files, import_views, views
+from warren.core.base import imported_files
+from warren.core.federation import views
+from warren.core.plans import import_views
 from warren.core.problems.problem import Kind, Problem, Subject
 from warren.model.imports import ImportView
 from warren.model.peerings import Peering, PeeringContact
@@ -17,13 +19,15 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
         yield from _peering(state, peering, now)
     for name in state.imports:
         yield from _import(import_views.view(state, name))
-    for file in files.imported_files(state):
-        view = files.view(state, file)
+    for file in imported_files.imported_files(state):
+        view = imported_files.view(state, file)
         if view is not None and view.state in (
             FileImportState.FAILING,
             FileImportState.UNAVAILABLE,
         ):
-            yield Subject(Kind(files.kind_of(file).value), file.spec.name).warning(view.message)
+            yield Subject(Kind(imported_files.kind_of(file).value), file.spec.name).warning(
+                view.message
+            )
 
 
 def _peering(state: ClusterState, peering: Peering, now: datetime) -> Iterator[Problem]:

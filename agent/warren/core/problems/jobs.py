@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from datetime import datetime
 
-from warren.core import names
+from warren.core.base import names
 from warren.core.jobs import views
 from warren.core.problems.problem import GRACE, RECENT, Kind, Problem, Subject, format_minute
 from warren.model.jobs import RunState

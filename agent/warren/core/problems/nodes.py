@@ -3,7 +3,8 @@
 from collections.abc import Iterator
 from datetime import datetime
 
-from warren.core import drain_status, names
+from warren.core.base import names
+from warren.core.plans import drain_status
 from warren.core.problems.problem import Kind, Problem, Subject
 from warren.model.conditions import ConditionState
 from warren.model.host_runtimes import AGE_MAX

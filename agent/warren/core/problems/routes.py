@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from datetime import datetime
 
-from warren.core import routes
 from warren.core.certificates import renewal, requirements
 from warren.core.certificates import views as certificate_views
 from warren.core.federation import sources
 from warren.core.problems.problem import Kind, Problem, Subject, expiry
+from warren.core.views import routes
 from warren.model.certificates import Certificate
 from warren.model.route_views import RouteView
 from warren.state.cluster import ClusterState

@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 from datetime import datetime
 
-from warren.core import rankings, views
+from warren.core.placement import rankings
 from warren.core.problems.problem import GRACE, Kind, Problem, Severity, Subject
 from warren.core.rollouts import views as rollout_views
+from warren.core.views import object_views
 from warren.model.rollouts import RolloutState
 from warren.model.services import Service
 from warren.model.tasks import Task, TaskState
@@ -19,7 +20,7 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
         if service.spec.is_job:
             continue
         subject, tasks = Subject(Kind.SERVICE, name), state.tasks_of(name)
-        status = views.service_status(state, service, tasks)
+        status = object_views.service_status(state, service, tasks)
         if service.removing:
             yield subject.info(status.reason)
             continue

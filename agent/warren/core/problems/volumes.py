@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from datetime import datetime
 
-from warren.core import volumes
+from warren.core.plans import volumes
 from warren.core.problems.problem import RECENT, Kind, Problem, Severity, Subject
 from warren.model.volume_moves import MovePhase, VolumeMove
 from warren.state.cluster import ClusterState

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from warren.core.decisions import earliest, is_in_future
+from warren.core.base.decisions import earliest, is_in_future
 from warren.core.rollouts import contexts, failures
 from warren.core.rollouts.contexts import RolloutContext
 from warren.model.rollouts import Analysis, AnalysisRecord, Rollout, RolloutPhase, RolloutState

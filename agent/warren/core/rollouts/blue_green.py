@@ -9,7 +9,7 @@ in one log entry, so each node switches in one transaction. The old set stays re
 from dataclasses import replace
 from datetime import datetime
 
-from warren.core import amounts, names
+from warren.core.base import amounts, names
 from warren.core.placement import loads
 from warren.core.rollouts import failures, rolling
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep

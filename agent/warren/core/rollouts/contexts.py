@@ -5,10 +5,9 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
-from warren.core import slot_order
-from warren.core.disruptions import DisruptionBudget
-from warren.core.image_pulls import PullResults
-from warren.core.placement import capacity, eligibility, slots
+from warren.core.base.image_pulls import PullResults
+from warren.core.placement import capacity, eligibility, slot_order, slots
+from warren.core.placement.disruptions import DisruptionBudget
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
 from warren.core.rollouts.prepull import PrepullStatus

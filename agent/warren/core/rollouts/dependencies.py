@@ -6,8 +6,8 @@ this one fails before it has changed a task, because its new revision may need t
 
 from collections.abc import Iterator
 
-from warren.core import dependencies
-from warren.core.federation import files
+from warren.core.base import imported_files
+from warren.core.placement import dependencies
 from warren.core.rollouts import waits
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.rollouts import Rollout
@@ -32,7 +32,7 @@ def cycle_reason(context: RolloutContext) -> str:
 
 def wait(context: RolloutContext) -> RolloutStep | None:
     """Returns the step that waits for a dependency, or None if the rollout may go on."""
-    awaited = files.waiting_reason(context.state, context.service.spec)
+    awaited = imported_files.waiting_reason(context.state, context.service.spec)
     if awaited and dependencies.is_at_start(context.rollout, context.tasks):
         return RolloutStep(rollout=context.rollout, waits_for=awaited, stalls=True)
     reason = _applies(context) and dependencies.waiting_reason(context.state, context.service.spec)

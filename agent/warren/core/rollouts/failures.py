@@ -6,7 +6,7 @@ The messages include the last log line, because they are the only record after a
 from collections.abc import Callable, Collection, Container, Iterable
 from operator import attrgetter
 
-from warren.core import amounts, names
+from warren.core.base import amounts, names
 from warren.core.placement.slots import has_ended_permanently, is_server
 from warren.core.rollouts.contexts import RolloutContext
 from warren.model.rollouts import Analysis, Rollout, RolloutPhase

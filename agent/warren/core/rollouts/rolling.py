@@ -15,10 +15,10 @@ from collections.abc import Container, Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from warren.core import amounts, disruptions
-from warren.core.decisions import earliest
-from warren.core.disruptions import DisruptionBudget, Interruption, Refusal, Replacement
-from warren.core.placement import capacity, eligibility
+from warren.core.base import amounts
+from warren.core.base.decisions import earliest
+from warren.core.placement import capacity, disruptions, eligibility
+from warren.core.placement.disruptions import DisruptionBudget, Interruption, Refusal, Replacement
 from warren.core.placement.slots import Slot, stable_at
 from warren.core.rollouts import failures, prepull
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep

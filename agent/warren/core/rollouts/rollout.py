@@ -44,10 +44,10 @@ from dataclasses import replace
 from datetime import datetime
 from typing import assert_never
 
-from warren.core import index, names
-from warren.core.decisions import Decision, earliest, is_in_future
-from warren.core.image_pulls import PullResults
-from warren.core.index import TasksByService
+from warren.core.base import index, names
+from warren.core.base.decisions import Decision, earliest, is_in_future
+from warren.core.base.image_pulls import PullResults
+from warren.core.base.index import TasksByService
 from warren.core.placement import eligibility
 from warren.core.rollouts import (
     blue_green,

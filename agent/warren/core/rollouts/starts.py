@@ -5,7 +5,7 @@ The API, plans and simulations all use these pure functions.
 
 from datetime import datetime
 
-from warren.core import names
+from warren.core.base import names
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.model.rollouts import RolloutState
 from warren.model.services import (

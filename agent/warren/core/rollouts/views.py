@@ -7,8 +7,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime
 
-from warren.core import names, redaction
-from warren.core.image_pulls import PullResults
+from warren.core.base import names, redaction
+from warren.core.base.image_pulls import PullResults
 from warren.core.rollouts import contexts, failures, rollout
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.core.traffic import shares

@@ -6,8 +6,7 @@ deadline of its own. It fails at once if the chain of waits leads back to it.
 
 from collections.abc import Sequence
 
-from warren.core import dependencies
-from warren.core.placement import loads
+from warren.core.placement import dependencies, loads
 from warren.model.rollouts import RolloutState, UpdateJob
 from warren.model.services import Service
 from warren.state.cluster import ClusterState

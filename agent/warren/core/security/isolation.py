@@ -2,7 +2,7 @@
 
 A test opens one TCP connection from the network namespace of an existing task, so it needs no image
 and creates nothing. Every address comes from the cluster's own records, and must be in one of the
-cluster's networks. The host checks that again (`plugins/module_utils/task_probes.py`).
+cluster's networks. The host checks that again (`plugins/module_utils/host/task_probes.py`).
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

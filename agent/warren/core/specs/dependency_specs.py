@@ -6,7 +6,7 @@ A dependency need not exist yet, because it may be applied next.
 from collections import deque
 from collections.abc import Iterator
 
-from warren.core import dependencies
+from warren.core.placement import dependencies
 from warren.model.dependencies import DEPENDENCIES_MAX
 from warren.model.errors import InvalidInput
 from warren.model.services import ServiceSpec

@@ -9,8 +9,8 @@ the tag may now point to another digest.
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from warren.core import image_volumes
 from warren.core.specs import sidecar_specs
+from warren.core.volumes import image_volumes
 from warren.model import containers
 from warren.model.errors import FailedPrecondition
 from warren.model.image_volumes import normalized

@@ -7,8 +7,8 @@ otherwise or becomes disposable. Repeating an apply is therefore never a change.
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from warren.core import image_volumes
 from warren.core.specs.image_metadata import ImageInspection
+from warren.core.volumes import image_volumes
 from warren.model import containers, slot_templates
 from warren.model.errors import FailedPrecondition
 from warren.model.features import Feature

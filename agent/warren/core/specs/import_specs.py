@@ -1,7 +1,7 @@
 """Merges and validates imports at apply time. Each error includes the field's path.
 
 What a peer exports is never a reason to refuse an import, so that the two clusters can be
-configured in either order. `core/federation/import_views.py` warns about it instead.
+configured in either order. `core/plans/import_views.py` warns about it instead.
 """
 
 from collections.abc import Iterable

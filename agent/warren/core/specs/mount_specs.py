@@ -7,7 +7,7 @@ go. If no node allows a path, the tasks stay pending with that reason.
 import re
 from collections.abc import Iterator
 
-from warren.core import amounts
+from warren.core.base import amounts
 from warren.core.specs import file_references
 from warren.model import containers, slot_templates
 from warren.model.constraints import DNS_LABEL

@@ -5,7 +5,7 @@ Errors name the field and the secret, but never include the secret's content.
 
 from collections.abc import Callable
 
-from warren.core import secret_variables
+from warren.core.tasks import secret_variables
 from warren.model import containers
 from warren.model.errors import InvalidInput
 from warren.model.secrets import FileKey

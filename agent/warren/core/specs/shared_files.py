@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import TypeVar
 
-from warren.core.federation import files
+from warren.core.base import imported_files
 from warren.core.specs import file_references
 from warren.model import units
 from warren.model.errors import InvalidInput
@@ -55,7 +55,7 @@ def warnings(
 ) -> tuple[str, ...]:
     """Returns what keeps the file from being shared, and what a new `from` may cause later."""
     old, found = references.stored(before, kind).get(name), references.stored(after, kind)[name]
-    spec, status = found.spec, files.view(after, found)
+    spec, status = found.spec, imported_files.view(after, found)
     lines = [f"there is no peering {peer}" for peer in spec.export_to if peer not in after.peerings]
     if status is not None and status.state in _NOT_ARRIVING:
         lines.append(status.message)

@@ -5,7 +5,7 @@ Each error includes the field's path.
 
 from collections.abc import Iterator
 
-from warren.core import amounts
+from warren.core.base import amounts
 from warren.model import containers, image_volumes, placeholders, slot_templates
 from warren.model.constraints import DNS_LABEL
 from warren.model.errors import FailedPrecondition, InvalidInput

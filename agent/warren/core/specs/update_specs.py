@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from itertools import pairwise
 
-from warren.core import amounts
+from warren.core.base import amounts
 from warren.core.placement import loads
 from warren.core.rollouts import analyses
 from warren.core.specs import health_specs

@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.traffic import pins, slot_names
 from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
 from warren.model.tasks import Task, TaskStatus

@@ -26,7 +26,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from warren.core import names
+from warren.core.base import names
 from warren.core.tasks import health, lifecycle, restart
 from warren.core.tasks.lifecycle import (
     Action,

@@ -19,10 +19,10 @@ from dataclasses import replace
 from datetime import datetime
 from itertools import repeat
 
-from warren.core import index
+from warren.core.base import index
+from warren.core.base.decisions import Decision, earliest, is_in_future
+from warren.core.base.index import TasksByService
 from warren.core.cluster import nodes
-from warren.core.decisions import Decision, earliest, is_in_future
-from warren.core.index import TasksByService
 from warren.model.nodes import Node
 from warren.model.services import Service
 from warren.model.tasks import DesiredState, Health, Nomination, Task, TaskState

@@ -11,7 +11,8 @@ and no networks. A caller's task without a proxy is exempt while a rollout gives
 and after that rollout has been rolled back.
 
 A node must therefore know a calling service's tasks before they are ready. The leader sends
-starting tasks only for the services where that matters, which `core/assignment.py` looks up here.
+starting tasks only for the services where that matters, which `core/assignments/assignment.py`
+looks up here.
 """
 
 from collections import defaultdict

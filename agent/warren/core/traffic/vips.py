@@ -6,8 +6,8 @@ import's address when it is created.
 
 from collections.abc import Iterable
 
+from warren.core.base.decisions import Decision
 from warren.core.cluster import capacity
-from warren.core.decisions import Decision
 from warren.model.errors import FailedPrecondition
 from warren.model.services import Service
 from warren.state import vips

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from warren.core.decisions import Decision, earliest, is_in_future
+from warren.core.base.decisions import Decision, earliest, is_in_future
 from warren.core.placement import filters, loads, pinning, ranking_filters, slot_filters, vacancies
 from warren.core.volume_moves import groups, requests
 from warren.core.volume_moves.groups import MoveGroup

@@ -16,9 +16,8 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from warren.core import disruptions
-from warren.core.decisions import Decision, merge_decisions
-from warren.core.placement import eligibility
+from warren.core.base.decisions import Decision, merge_decisions
+from warren.core.placement import disruptions, eligibility
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.core.traffic import drain
 from warren.core.volume_moves import drains, groups, images

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from datetime import datetime
 
-from warren.core import amounts
+from warren.core.base import amounts
 from warren.core.volume_moves import groups
 from warren.core.volume_moves.groups import MoveGroup
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound

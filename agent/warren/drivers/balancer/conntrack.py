@@ -25,10 +25,10 @@ from typing import NamedTuple
 
 from warren.drivers.balancer import conntrack_entries, resets
 from warren.drivers.balancer.plan import ANY_PORT, Frontend
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.drivers.balancer.route import local_addresses
 from warren.drivers.balancer.scoped_plan import ScopedFrontend
-from warren.drivers.commands import run
-from warren.drivers.ports import BalancerConfig
+from warren.drivers.host.commands import run
 from warren.model.errors import DriverError
 from warren.model.port_spans import is_loopback
 from warren.model.services import Protocol

@@ -11,7 +11,7 @@ import re
 import socket
 from collections.abc import Iterable
 
-from warren.drivers.pyroute2_parts import AsyncNFCTSocket, NetlinkError, NFCTAttrTuple
+from warren.drivers.host.pyroute2_parts import AsyncNFCTSocket, NetlinkError, NFCTAttrTuple
 from warren.model.errors import DriverError
 
 _REPLY = re.compile(r"tcp .* src=(\S+) dst=(\S+) sport=(\d+) dport=(\d+)")

@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from warren.drivers import fallbacks
-from warren.drivers.commands import run
+from warren.drivers.host import fallbacks
+from warren.drivers.host.commands import run
 from warren.model.errors import DriverError
 
 _OWN_TABLES = (

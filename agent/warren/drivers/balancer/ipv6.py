@@ -1,4 +1,4 @@
-"""Implements `ports.Ipv6Ports`: an nftables table hands IPv6 clients to the relay.
+"""Implements `Ipv6Ports`: an nftables table hands IPv6 clients to the relay.
 
 The table uses TPROXY, so nothing binds a published port, and a socket of another program always
 gets its packets. The same table enforces `allow_from`: without it, no client reaches the relay.
@@ -15,7 +15,7 @@ from pathlib import Path
 from warren.drivers.balancer import forward_filters, route
 from warren.drivers.balancer.listeners import Listeners
 from warren.drivers.balancer.set_table import Contents, SetTable
-from warren.drivers.commands import run
+from warren.drivers.host.commands import run
 from warren.drivers.relay import addresses
 from warren.model.callers import Ipv6Port
 from warren.model.errors import DriverError

@@ -17,8 +17,8 @@ from ipaddress import IPv6Address
 from pathlib import Path
 from typing import NamedTuple
 
-from warren.drivers import fallbacks
-from warren.drivers.commands import run
+from warren.drivers.host import fallbacks
+from warren.drivers.host.commands import run
 from warren.model.errors import DriverError
 from warren.model.services import Protocol
 

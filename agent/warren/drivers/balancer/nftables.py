@@ -1,4 +1,4 @@
-"""Implements `ports.Balancer`: this host's virtual IPs and published ports in one nftables table.
+"""Implements `Balancer`: this host's virtual IPs and published ports in one nftables table.
 
 `plan.py` computes the desired state, and one of the layouts in `selftest.LAYOUTS` renders it. A
 self-test on the first call selects the layout. Each update is one `nft -f -` transaction that
@@ -23,21 +23,22 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from ipaddress import IPv6Address
 
-from warren.drivers import fallbacks
 from warren.drivers.balancer import nftables_text, selftest
 from warren.drivers.balancer import plan as balancer_plan
 from warren.drivers.balancer.conntrack import Conntrack
 from warren.drivers.balancer.listeners import Listeners, ProtocolPort
 from warren.drivers.balancer.nftables_text import TABLE, Layout, Rules
 from warren.drivers.balancer.plan import BalancerPlan, Frontend, PlanDiff
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.drivers.balancer.route import ensure_route
 from warren.drivers.balancer.scoped_plan import ScopedFrontend
 from warren.drivers.balancer.scoped_table import ScopedTable
 from warren.drivers.balancer.selftest import LAYOUTS
-from warren.drivers.commands import run
-from warren.drivers.ports import BalancerConfig, HeldPort
+from warren.drivers.host import fallbacks
+from warren.drivers.host.commands import run
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import DriverError
+from warren.model.nodes import HeldPort
 from warren.model.services import Protocol
 from warren.state import maps
 

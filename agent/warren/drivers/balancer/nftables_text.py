@@ -18,7 +18,7 @@ from dataclasses import dataclass, replace
 from typing import Protocol
 
 from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff, Share
-from warren.drivers.ports import BalancerConfig
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.model.links import BORDER_INTERFACE
 from warren.model.proxies import proxy_source
 

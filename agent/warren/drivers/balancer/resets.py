@@ -18,8 +18,8 @@ from contextlib import suppress
 from itertools import groupby, islice
 from typing import NamedTuple
 
-from warren.drivers.commands import run
-from warren.drivers.host_errors import as_driver_error
+from warren.drivers.host.commands import run
+from warren.drivers.host.host_errors import as_driver_error
 from warren.model.errors import DriverError
 
 TABLE = "ip warren_resets"

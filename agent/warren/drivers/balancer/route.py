@@ -10,9 +10,9 @@ import errno
 import os
 from ipaddress import IPv4Network
 
-from warren.drivers import netlink_dumps
-from warren.drivers.ports import BalancerConfig
-from warren.drivers.pyroute2_parts import AsyncIPRoute, NetlinkError
+from warren.drivers.balancer.protocols import BalancerConfig
+from warren.drivers.host import netlink_dumps
+from warren.drivers.host.pyroute2_parts import AsyncIPRoute, NetlinkError
 from warren.drivers.relay import addresses
 from warren.model.errors import DriverError
 

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from warren.drivers.balancer import plan
 from warren.drivers.balancer.plan import ANY_PORT, Distribution
-from warren.drivers.ports import BalancerConfig
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.model import failover, port_spans
 from warren.model.assignments import ServiceTraffic
 from warren.model.port_spans import PortSpan

@@ -13,12 +13,13 @@ from ipaddress import IPv6Address
 
 from warren.drivers.balancer import scoped_text
 from warren.drivers.balancer.listeners import Listeners, ProtocolPort
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.drivers.balancer.scoped_plan import ScopedFrontend, ScopedPlan
 from warren.drivers.balancer.scoped_text import CONTENTS, TABLE
-from warren.drivers.commands import run
-from warren.drivers.ports import BalancerConfig, HeldPort
+from warren.drivers.host.commands import run
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import DriverError
+from warren.model.nodes import HeldPort
 from warren.model.port_spans import PortSpan
 
 log = logging.getLogger(__name__)

@@ -20,8 +20,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from warren.drivers.balancer.nftables_linear import LinearLayout
 from warren.drivers.balancer.nftables_text import export_match
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.drivers.balancer.scoped_plan import ScopedFrontend
-from warren.drivers.ports import BalancerConfig
 from warren.model import port_spans
 from warren.model.services import Protocol
 

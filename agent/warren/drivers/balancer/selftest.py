@@ -16,15 +16,15 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from warren.drivers import fallbacks, transient_units
 from warren.drivers.balancer import nftables_text
 from warren.drivers.balancer.nftables_chains import ChainsLayout
 from warren.drivers.balancer.nftables_linear import LinearLayout
 from warren.drivers.balancer.nftables_ranges import RangesLayout
 from warren.drivers.balancer.nftables_text import Layout
 from warren.drivers.balancer.plan import BalancerPlan
-from warren.drivers.commands import run
-from warren.drivers.ports import BalancerConfig
+from warren.drivers.balancer.protocols import BalancerConfig
+from warren.drivers.host import fallbacks, transient_units
+from warren.drivers.host.commands import run
 from warren.model.assignments import Endpoint, PinnedSources, ServiceTraffic
 from warren.model.errors import DriverError
 from warren.model.services import Affinity, Port

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from ipaddress import IPv6Address
 
 from warren.drivers.balancer import nftables_text as text
-from warren.drivers.commands import run
+from warren.drivers.host.commands import run
 from warren.model.errors import DriverError
 
 Contents = Mapping[str, frozenset[str]]

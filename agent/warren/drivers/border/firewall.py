@@ -17,8 +17,8 @@ from contextlib import AbstractContextManager, contextmanager
 
 from warren.drivers.balancer.set_table import Contents, SetTable
 from warren.drivers.border.ingress_filter import UDP_REPLY_PORTS
-from warren.drivers.border.protocol import BorderConfig
-from warren.drivers.commands import run
+from warren.drivers.border.protocols import BorderConfig
+from warren.drivers.host.commands import run
 from warren.model.errors import DriverError
 from warren.model.links import BORDER_INTERFACE, BORDER_NUMBER, BorderLink, address_in, half_of
 from warren.model.port_spans import format_range

@@ -10,8 +10,8 @@ import os
 import socket
 import struct
 
-from warren.drivers import fallbacks, netlink_dumps
-from warren.drivers.pyroute2_parts import NLM_F_ACK, NetlinkError
+from warren.drivers.host import fallbacks, netlink_dumps
+from warren.drivers.host.pyroute2_parts import NLM_F_ACK, NetlinkError
 from warren.model.links import BORDER_INTERFACE, BORDER_NUMBER
 
 UDP_REPLY_PORTS = range(32768, 65536)

@@ -9,9 +9,9 @@ from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from pathlib import Path
 
-from warren.drivers import commands, netlink_dumps
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.netlink import NetlinkClient
+from warren.drivers.host import commands, netlink_dumps
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.host.netlink import NetlinkClient
 from warren.drivers.wireguard.kernel import KernelDevice
 from warren.drivers.wireguard.userspace import SOCKETS, UserspaceDevice
 from warren.model.backoff import Backoff

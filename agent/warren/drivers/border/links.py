@@ -17,10 +17,10 @@ from warren.drivers import mesh_key
 from warren.drivers.border import ingress_filter, peers
 from warren.drivers.border.firewall import BorderFirewall
 from warren.drivers.border.interface import KernelInterface, UserspaceInterface
-from warren.drivers.border.protocol import BorderConfig
-from warren.drivers.commands import run
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.netlink import NetlinkClient
+from warren.drivers.border.protocols import BorderConfig
+from warren.drivers.host.commands import run
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.host.netlink import NetlinkClient
 from warren.drivers.wireguard import link_routes
 from warren.drivers.wireguard.interface import derive_public_key
 from warren.drivers.wireguard.peers import PeerChange

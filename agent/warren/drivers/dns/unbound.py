@@ -1,4 +1,4 @@
-"""Implements `ports.Resolver`: serves service records as local data in this host's unbound.
+"""Implements `Resolver`: serves service records as local data in this host's unbound.
 
 unbound runs in its own systemd unit (roles/dns) from the files written here, so it keeps answering
 when the agent and all managers are down, even after a reboot. Changes are sent over its control
@@ -30,9 +30,9 @@ from pathlib import Path
 
 from warren import files
 from warren.config import DNS_DIR
-from warren.drivers import commands, fallbacks
 from warren.drivers.dns import unbound_plan, unbound_settings
-from warren.drivers.ports import ResolverConfig
+from warren.drivers.dns.protocols import ResolverConfig
+from warren.drivers.host import commands, fallbacks
 from warren.model.constraints import NameServer
 from warren.model.errors import DriverError, PartlyApplied
 from warren.state import maps

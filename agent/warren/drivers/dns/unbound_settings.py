@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from ipaddress import IPv4Network, ip_address
 from pathlib import Path
 
-from warren.drivers.ports import ResolverConfig
+from warren.drivers.dns.protocols import ResolverConfig
 
 _SITE_LOCAL_ZONES = ("home.arpa", "service.arpa", "test")
 """The site-local zones. Which of them unbound answers locally depends on its version."""

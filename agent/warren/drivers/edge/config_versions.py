@@ -17,9 +17,9 @@ from datetime import datetime
 from pathlib import Path
 
 from warren import files as whole_files
-from warren.drivers import fallbacks
 from warren.drivers.edge import changes, files, tls, well_known
-from warren.drivers.host_errors import as_driver_error
+from warren.drivers.host import fallbacks
+from warren.drivers.host.host_errors import as_driver_error
 from warren.model.ingress import (
     CaBundle,
     PasswordHash,

@@ -1,4 +1,4 @@
-"""Implements `ports.Ingress`: keeps HAProxy in sync with the edge node's desired config.
+"""Implements `Ingress`: keeps HAProxy in sync with the edge node's desired config.
 
 Tasks, traffic splits, route modes, users and certificates are updated through the runtime API
 without interrupting requests. The files are updated immediately afterwards, so HAProxy can start at
@@ -20,7 +20,6 @@ from datetime import timedelta
 from pathlib import Path
 
 from warren.config import EDGE_USER
-from warren.drivers import commands
 from warren.drivers.balancer.listeners import Listeners
 from warren.drivers.edge import (
     changes,
@@ -36,10 +35,11 @@ from warren.drivers.edge.changes import Change, SetCertificate
 from warren.drivers.edge.config_versions import StoredConfig
 from warren.drivers.edge.files import RenderedConfig
 from warren.drivers.edge.master import UNIT, HAProxyProcesses
+from warren.drivers.edge.protocols import IngressReport, IngressStats
 from warren.drivers.edge.rejections import Rejections
 from warren.drivers.edge.settings import HostSettings
 from warren.drivers.haproxy.sockets import NotRunning
-from warren.drivers.ports import IngressReport, IngressStats
+from warren.drivers.host import commands
 from warren.model.errors import DriverError
 from warren.model.ingress import ProxyConfig
 from warren.model.services import Protocol

@@ -4,7 +4,7 @@ import csv
 from collections import defaultdict
 from collections.abc import Mapping
 
-from warren.drivers.ports import IngressStats, RouteStats
+from warren.drivers.edge.protocols import IngressStats, RouteStats
 
 _CLASSES = ("2xx", "3xx", "4xx", "5xx")
 

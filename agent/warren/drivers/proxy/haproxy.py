@@ -1,4 +1,4 @@
-"""Implements `ports.Proxies`: keeps the HAProxy of each task in sync with its desired state.
+"""Implements `Proxies`: keeps the HAProxy of each task in sync with its desired state.
 
     <run_dir>/proxies/<task id>/     in memory, for root only, and mounted only in the proxy
 
@@ -14,10 +14,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from warren.drivers import commands, fallbacks
 from warren.drivers.haproxy import sockets
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.ports import Mount
+from warren.drivers.host import commands, fallbacks
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.host.protocols import Mount
 from warren.drivers.proxy import config, redirects, servers, statistics, stored_layout
 from warren.drivers.proxy.control import ProxyControl
 from warren.files import write_atomic

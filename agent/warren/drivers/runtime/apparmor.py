@@ -5,7 +5,7 @@ The role `containerd` loads Warren's profile. `cri_requests.py` chooses one for 
 
 from pathlib import Path
 
-from warren.drivers import fallbacks
+from warren.drivers.host import fallbacks
 
 DEFAULT_PROFILE = "warren-default"
 """The profile that roles/containerd/files/warren-default.apparmor defines."""

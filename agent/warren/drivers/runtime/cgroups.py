@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
 
-from warren.drivers import fallbacks
+from warren.drivers.host import fallbacks
 from warren.model.errors import DriverError
 from warren.model.services import Resources
 

@@ -1,4 +1,4 @@
-"""Implements `ports.TaskNetwork`: writes the container runtime's CNI configuration.
+"""Implements `TaskNetwork`: writes the container runtime's CNI configuration.
 
 It uses `ptp` and `host-local`, so that every packet between tasks is routed, even on the same host.
 With `bridge`, replies between local tasks would bypass NAT. `ipMasq` is off, because `balancer/`

@@ -17,13 +17,13 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from warren.drivers.ports import Instance
 from warren.drivers.runtime import cri_errors, processes
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime.cgroups import TaskCgroups
 from warren.model import signals
 from warren.model.backoff import Backoff
 from warren.model.errors import DriverError
+from warren.model.instances import Instance
 from warren.retrying import RetryBackoff
 
 if TYPE_CHECKING:

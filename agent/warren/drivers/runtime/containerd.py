@@ -1,4 +1,4 @@
-"""Implements `ports.Runtime` over a CRI Unix socket, for containerd 1.6 to 2.x and CRI-O.
+"""Implements `Runtime` over a CRI Unix socket, for containerd 1.6 to 2.x and CRI-O.
 
 Each attempt of a task is one container in a sandbox, and the next attempt reuses the sandbox if it
 is still alive. Sidecars are further containers in the same sandbox, with attempts of their own.
@@ -25,9 +25,9 @@ from pathlib import Path
 import grpc
 
 from warren.config import REGISTRY_CONFIG_DIR
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.host_mounts import SystemMounts
-from warren.drivers.ports import ExecOutput, HostMounts, Instance, InstanceState, StartRequest
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.host.host_mounts import SystemMounts
+from warren.drivers.host.protocols import HostMounts
 from warren.drivers.runtime import (
     apparmor,
     cdi_edits,
@@ -52,10 +52,12 @@ from warren.drivers.runtime import (
     volume_owners,
 )
 from warren.drivers.runtime import cri_pb2 as cri
+from warren.drivers.runtime.protocols import ExecOutput, StartRequest
 from warren.files import write_atomic
 from warren.model import containers, registries, signals
 from warren.model.backoff import Backoff
 from warren.model.errors import DriverError, ImageUnavailable, RuntimeUnavailable, WarrenError
+from warren.model.instances import Instance, InstanceState
 from warren.model.resources import Resources
 from warren.model.services import PullPolicy, RegistryAuth
 from warren.model.usages import Usage

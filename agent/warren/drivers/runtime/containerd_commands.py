@@ -1,4 +1,4 @@
-"""Implements `ports.Commands`: runs commands in containers through containerd's native API.
+"""Implements `Commands`: runs commands in containers through containerd's native API.
 
 CRI cannot close a command's stdin, but containerd can: stdio uses named pipes, which its shim
 copies to and from the command. The containers are those that CRI created, in CRI's namespace. runc
@@ -23,12 +23,13 @@ from google.protobuf.message import Message
 
 from warren.copying import accounts, roots
 from warren.copying.roots import ContainerRoot
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.ports import CommandRequest, Instance
+from warren.drivers.host.host_errors import as_driver_error
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, fifos, processes
 from warren.drivers.runtime.containerd_calls import invoke
+from warren.drivers.runtime.protocols import CommandRequest
 from warren.model.errors import DriverError, FailedPrecondition, Unsupported
+from warren.model.instances import Instance
 from warren.retrying import RetryBackoff
 
 log = logging.getLogger(__name__)

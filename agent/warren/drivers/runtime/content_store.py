@@ -1,4 +1,4 @@
-"""Implements `ports.ContentStore` with containerd's native API, for containerd 1.6 to 2.x.
+"""Implements `ContentStore` with containerd's native API, for containerd 1.6 to 2.x.
 
 Staged blobs and held images are in the containerd namespace `warren`, which CRI and the pruner do
 not see. A held image is an image record whose name is its digest, and `gc.ref` labels link it to
@@ -15,7 +15,7 @@ from pathlib import Path
 
 import grpc
 
-from warren.drivers import disks
+from warren.drivers.host import disks
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import content_blobs, cri_errors, cri_pb2_grpc
 from warren.drivers.runtime import cri_pb2 as cri

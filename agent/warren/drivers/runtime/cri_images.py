@@ -1,4 +1,4 @@
-"""Implements `ports.ImageStore`: lists, inspects and removes a host's images through CRI.
+"""Implements `ImageStore`: lists, inspects and removes a host's images through CRI.
 
 It makes no decisions: `core/tasks/images.py` selects the images to remove. CRI identifies an image
 by its ID, and removes it together with all of its names.
@@ -16,8 +16,7 @@ from typing import Any
 import grpc
 
 from warren.config import REGISTRY_CONFIG_DIR
-from warren.drivers import disks
-from warren.drivers.ports import DiskSpace, HostImage
+from warren.drivers.host import disks
 from warren.drivers.runtime import (
     cri_errors,
     cri_instances,
@@ -31,7 +30,7 @@ from warren.drivers.runtime.image_sources import PulledImages
 from warren.drivers.runtime.registry_client import RegistryClient
 from warren.model.errors import RuntimeUnavailable
 from warren.model.image_names import full_name
-from warren.model.images import ImageFindings
+from warren.model.images import DiskSpace, HostImage, ImageFindings
 from warren.model.services import RegistryAuth
 
 _CALL_TIMEOUT = 10.0

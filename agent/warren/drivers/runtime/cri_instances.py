@@ -14,10 +14,11 @@ from typing import TypeVar
 
 import grpc
 
-from warren.drivers.ports import Instance, InstanceState, StartRequest
 from warren.drivers.runtime import cri_errors, cri_pb2_grpc, cri_requests
 from warren.drivers.runtime import cri_pb2 as cri
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model.errors import DriverError
+from warren.model.instances import Instance, InstanceState
 
 _CALL_TIMEOUT = 10.0
 _Labeled = TypeVar("_Labeled", cri.Container, cri.PodSandbox)

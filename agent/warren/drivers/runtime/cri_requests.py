@@ -10,10 +10,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from warren.drivers.ports import Mount, StartRequest
+from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime.apparmor import DEFAULT_PROFILE
 from warren.drivers.runtime.cgroups import shares_of
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model import capabilities, containers, stacks, ulimits
 from warren.model.errors import DriverError
 from warren.model.security import DEFAULT, UNCONFINED, Device, Security

@@ -16,9 +16,9 @@ from pathlib import Path
 
 import grpc
 
-from warren.drivers import fallbacks, transient_units
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.ports import HostMounts, Mount
+from warren.drivers.host import fallbacks, transient_units
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.host.protocols import HostMounts, Mount
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime.containerd_calls import invoke
 from warren.model.errors import DriverError

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import grpc
 
-from warren.drivers.host_errors import as_driver_error
+from warren.drivers.host.host_errors import as_driver_error
 from warren.drivers.runtime import image_files, oci_specs
 from warren.model.errors import DriverError
 from warren.model.tasks import Task

@@ -15,12 +15,14 @@ from typing import Any
 
 import grpc
 
-from warren.drivers import directory_moves, threads
-from warren.drivers.ports import Instance, StartRequest
+from warren.drivers.host import threads
 from warren.drivers.runtime import oci_specs
 from warren.drivers.runtime.containerd_calls import ignoring
+from warren.drivers.runtime.protocols import StartRequest
+from warren.drivers.volumes import directory_moves
 from warren.model import image_volumes
 from warren.model.errors import DriverError
+from warren.model.instances import Instance
 
 log = logging.getLogger(__name__)
 

@@ -14,9 +14,9 @@ from pathlib import Path
 
 import grpc
 
-from warren.drivers import identity_files
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.ports import Mount
+from warren.drivers.files import identity_files
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime import cri_pb2_grpc, image_files, image_groups
 from warren.model.errors import DriverError

@@ -8,7 +8,7 @@ import json
 import logging
 from pathlib import Path
 
-from warren.drivers.host_errors import as_driver_error
+from warren.drivers.host.host_errors import as_driver_error
 
 log = logging.getLogger(__name__)
 

@@ -21,8 +21,8 @@ from pathlib import Path
 from typing import Any
 
 from warren import tls
-from warren.drivers import http_requests
-from warren.drivers.http_requests import Origin, origin_of
+from warren.drivers.outbound import http_requests
+from warren.drivers.outbound.http_requests import Origin, origin_of
 from warren.drivers.runtime.registry_hosts import RegistryHost
 from warren.model import registries
 from warren.model.errors import CredentialsRefused, ImageUnavailable

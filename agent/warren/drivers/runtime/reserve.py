@@ -1,4 +1,4 @@
-"""Implements `ports.SandboxReserve`: creates sandboxes before tasks need them.
+"""Implements `SandboxReserve`: creates sandboxes before tasks need them.
 
 Creating the sandbox (shim, network and pause process) takes nearly half of a task's start time. A
 reserve sandbox is not specific to any task, so the container supplies its own host name and DNS
@@ -16,7 +16,7 @@ from contextlib import contextmanager, suppress
 
 import grpc
 
-from warren.drivers import fallbacks
+from warren.drivers.host import fallbacks
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, cri_instances
 from warren.drivers.runtime.containerd_calls import invoke

@@ -16,14 +16,14 @@ from datetime import timedelta
 
 import grpc
 
-from warren.drivers import commands
-from warren.drivers.ports import Instance, InstanceState
+from warren.drivers.host import commands
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, cri_pb2_grpc, image_files
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime.containerd_calls import invoke
 from warren.model.backoff import Backoff
 from warren.model.errors import DriverError
+from warren.model.instances import Instance, InstanceState
 from warren.retrying import RetryBackoff
 
 log = logging.getLogger(__name__)

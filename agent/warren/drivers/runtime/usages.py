@@ -9,9 +9,9 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from threading import Lock
 
-from warren.drivers import fallbacks
-from warren.drivers.ports import Instance
+from warren.drivers.host import fallbacks
 from warren.drivers.runtime.cgroups import Hierarchy, TaskCgroups, detect
+from warren.model.instances import Instance
 from warren.model.usages import Usage
 
 FILES = {

@@ -10,10 +10,10 @@ from collections.abc import Sequence
 
 import grpc
 
-from warren.drivers import volume_fills
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.ports import Mount
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime import oci_specs
+from warren.drivers.volumes import volume_fills
 
 
 async def claim(channel: grpc.aio.Channel, container_id: str, mounts: Sequence[Mount]) -> None:

@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from functools import lru_cache
 from ipaddress import ip_address
 
-from warren.drivers.ports import PeerStatus
+from warren.drivers.wireguard.protocols import PeerStatus
 from warren.model.assignments import Peer
 from warren.model.errors import DriverError
 

@@ -1,4 +1,4 @@
-"""Implements `ports.Mesh`: this host's WireGuard device with its address and routes.
+"""Implements `Mesh`: this host's WireGuard device with its address and routes.
 
 It uses a kernel device (`kernel.py`) or wireguard-go (`userspace.py`). `apply` can be called at any
 time, and it repairs an interface that disappeared with its process. The cluster determines the
@@ -18,11 +18,11 @@ from pathlib import Path
 from typing import Protocol
 
 from warren.drivers import mesh_key
-from warren.drivers.netlink import InterfaceConfig, NetlinkClient, RouteConfig, is_configured
-from warren.drivers.ports import MeshConfig, PeerStatus
+from warren.drivers.host.netlink import InterfaceConfig, NetlinkClient, RouteConfig, is_configured
 from warren.drivers.wireguard import endpoints, link_routes, peers, updates
 from warren.drivers.wireguard.kernel import KernelDevice
 from warren.drivers.wireguard.peers import PeerPlan
+from warren.drivers.wireguard.protocols import MeshConfig, PeerStatus
 from warren.drivers.wireguard.userspace import UserspaceDevice
 from warren.model.errors import DriverError, PartlyApplied
 

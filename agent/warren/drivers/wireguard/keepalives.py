@@ -14,9 +14,9 @@ from datetime import datetime
 from functools import lru_cache
 from ipaddress import ip_address
 
-from warren.drivers.ports import MeshConfig, PeerStatus
 from warren.drivers.wireguard import endpoints
 from warren.drivers.wireguard.endpoints import EndpointAttempt
+from warren.drivers.wireguard.protocols import MeshConfig, PeerStatus
 from warren.model.assignments import Peer
 
 

@@ -13,12 +13,12 @@ from functools import partial
 from ipaddress import ip_address, ip_network
 from typing import Any
 
-from warren.drivers.netlink import NO_KERNEL_WIREGUARD, NetlinkClient
-from warren.drivers.ports import PeerStatus
-from warren.drivers.pyroute2_parts import NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, NetlinkError
-from warren.drivers.pyroute2_parts import wireguard as wire
+from warren.drivers.host.netlink import NO_KERNEL_WIREGUARD, NetlinkClient
+from warren.drivers.host.pyroute2_parts import NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, NetlinkError
+from warren.drivers.host.pyroute2_parts import wireguard as wire
 from warren.drivers.wireguard import endpoints
 from warren.drivers.wireguard.peers import DevicePeer, DeviceState, PeerChange
+from warren.drivers.wireguard.protocols import PeerStatus
 from warren.model.errors import DriverError
 
 

@@ -7,7 +7,7 @@ network. Such a block is reported instead. A broader route through a gateway is 
 from collections.abc import Iterable, Sequence
 from ipaddress import IPv4Network
 
-from warren.drivers import netlink, netlink_dumps
+from warren.drivers.host import netlink, netlink_dumps
 from warren.model.assignments import Peer
 from warren.model.links import BLOCK_PREFIX, BORDER_INTERFACE
 

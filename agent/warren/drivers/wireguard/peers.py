@@ -19,9 +19,9 @@ from functools import lru_cache
 from ipaddress import IPv4Network
 from itertools import pairwise
 
-from warren.drivers.ports import MeshConfig, PeerStatus
 from warren.drivers.wireguard import endpoints, keepalives
 from warren.drivers.wireguard.endpoints import EndpointAttempt
+from warren.drivers.wireguard.protocols import MeshConfig, PeerStatus
 from warren.model.assignments import Peer
 from warren.model.constraints import MESH_KEY
 from warren.model.errors import DriverError

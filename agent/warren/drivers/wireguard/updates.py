@@ -10,9 +10,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from warren.drivers.ports import MeshConfig
 from warren.drivers.wireguard import peers
 from warren.drivers.wireguard.peers import PeerChange, PeerHistory, PeerPlan
+from warren.drivers.wireguard.protocols import MeshConfig
 from warren.model.assignments import Peer
 
 SMALL_MESH_PEERS = 100

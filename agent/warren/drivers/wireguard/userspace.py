@@ -14,9 +14,9 @@ from functools import lru_cache
 from ipaddress import ip_network
 from pathlib import Path
 
-from warren.drivers.ports import PeerStatus
 from warren.drivers.wireguard.endpoints import CACHED_PEERS
 from warren.drivers.wireguard.peers import DevicePeer, DeviceState, PeerChange
+from warren.drivers.wireguard.protocols import PeerStatus
 from warren.model.errors import DriverError
 
 SOCKETS = Path("/var/run/wireguard")

@@ -10,8 +10,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any
 
-from warren.api import certificates, convert, warren_pb2
-from warren.api.certificates import OPERATOR_LIFETIME
+from warren.api import convert, warren_pb2
 from warren.api.methods import PEER
 from warren.bootstrap import access_tokens
 from warren.manager.api import writes
@@ -28,6 +27,8 @@ from warren.model.accesses import (
     id_before,
 )
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
+from warren.pki import certificates
+from warren.pki.certificates import OPERATOR_LIFETIME
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, Command, PutAccess, RemoveAccess
 

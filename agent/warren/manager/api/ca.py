@@ -9,13 +9,14 @@ import logging
 from contextlib import suppress
 from datetime import timedelta
 
-from warren.api import certificates, warren_pb2
+from warren.api import warren_pb2
 from warren.core.cluster import ca_rotation
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.workers.sessions import Sessions
 from warren.model.errors import FailedPrecondition, WarrenError
+from warren.pki import certificates
 from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetCa

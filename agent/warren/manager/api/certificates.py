@@ -5,13 +5,14 @@ The CA key is in the replicated state. The leader signs with it, and it never le
 
 import logging
 
-from warren.api import certificates, warren_pb2
-from warren.api.certificates import ClusterCa
+from warren.api import warren_pb2
 from warren.core.cluster import ca_rotation
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.model.clusters import Cluster
 from warren.model.errors import PermissionDenied
+from warren.pki import certificates
+from warren.pki.certificates import ClusterCa
 
 logger = logging.getLogger(__name__)
 

@@ -6,13 +6,13 @@ from datetime import timedelta
 
 import warren
 from warren.api import convert, warren_pb2
-from warren.core import views
 from warren.core.cluster import ca_rotation, capacity, identity_rotation, task_networks
 from warren.core.cluster.failure_detector import Silence
 from warren.core.federation import credentials, link_settings
 from warren.core.images import views as image_views
 from warren.core.specs import merging, route_specs, service_mesh_specs
 from warren.core.specs.merging import SpecEdit
+from warren.core.views import object_views
 from warren.manager.api import identities
 from warren.manager.api.members import QueryMember, members_of, query_unavailable
 from warren.manager.api.stores import store_view
@@ -80,7 +80,7 @@ class ClusterApi:
     ) -> warren_pb2.ClusterView:
         state = await self._context.read(stale=request.stale)
         cluster_of(state)
-        view = views.cluster_view(
+        view = object_views.cluster_view(
             state,
             leader_id=self._context.leader_id(),
             reachable=self._context.reachable(),

@@ -16,7 +16,7 @@ import grpc
 
 from warren.api import convert, status, warren_pb2
 from warren.api.methods import DEPLOYER
-from warren.core import permissions
+from warren.core.admission import permissions
 from warren.core.placement import volume_nodes
 from warren.manager.api import writes
 from warren.manager.api.tasks import exec_target, exec_timeout, running_container

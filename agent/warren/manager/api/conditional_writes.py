@@ -11,7 +11,7 @@ from inspect import isawaitable
 from typing import Any
 
 from warren.api import methods, warren_pb2
-from warren.core import declarations
+from warren.core.declarations import owners
 from warren.manager import authorization
 from warren.manager.api import writes
 from warren.manager.api.writes import WriteIntent, WriteOptions
@@ -27,7 +27,7 @@ from warren.state.commands import Applied, PutClusterSpec
 
 KINDS: Mapping[str, ObjectKind] = {
     verb + kind.name.title().replace("_", ""): kind
-    for kind in declarations.OWNED_KINDS
+    for kind in owners.OWNED_KINDS
     for verb in ("Apply", "Delete")
 }
 """The kind of object for each method that accepts conditions."""
@@ -62,7 +62,7 @@ class ConditionalWritesApi:
         name = name_of(write if is_removal else write.spec)
         key = ObjectKey(kind=KINDS[request.method], name=name)
         ownership = Ownership(owner=request.owner, take_over=request.take_over)
-        declarations.check(ownership, (key,))
+        owners.check(ownership, (key,))
         if request.create_only and is_removal:
             raise InvalidInput("cannot be used to delete an object", path="create_only")
         if request.create_only and write.expected_version:
@@ -97,7 +97,7 @@ class _Guard:
             is_repeated = self.create_only and stored is not None
             if is_repeated:
                 await self._require_creator(state, options, stored)
-            adopted = declarations.objects_to_adopt(state, self.ownership, (self.key,))
+            adopted = owners.objects_to_adopt(state, self.ownership, (self.key,))
             decided = decide(state, options)
             intent = await decided if isawaitable(decided) else decided
             self.previous_owner = None

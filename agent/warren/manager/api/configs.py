@@ -1,7 +1,7 @@
 """Applies, gets, lists and deletes configs, which are like secrets but are not encrypted."""
 
 from warren.api import convert, warren_pb2
-from warren.core import secrets
+from warren.core.plans import secrets
 from warren.core.specs import shared_files
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices

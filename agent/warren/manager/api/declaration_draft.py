@@ -10,7 +10,7 @@ from datetime import datetime
 from typing import Any
 
 from warren.api import convert, status
-from warren.core import handovers
+from warren.core.declarations import handovers
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions
 from warren.manager.time_slices import TimeSlicer, map_sliced
 from warren.model.errors import WarrenError

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from warren.api import convert, warren_pb2
-from warren.core import declarations, declared_keys, handovers
 from warren.core.admission.findings import Warnings
+from warren.core.declarations import declared_keys, handovers, owners
 from warren.core.plans import imports as import_plans
 from warren.core.plans import service_mesh
 from warren.core.plans.services import ServicePlan
@@ -102,7 +102,7 @@ class DeclarationsApi:
         parts = await self._read_parts(request)
         keys = [ObjectKey(kind=part.kind, name=part.name) for part in parts]
         _check_unique(keys)
-        declarations.check(ownership, keys)
+        owners.check(ownership, keys)
         if request.secrets and not request.dry_run:
             await ensure_secret_keys(self._context)
 
@@ -181,8 +181,8 @@ class DeclarationsApi:
     ) -> "WriteIntent[_DeclarationResult]":
         """Returns the combined intent of all parts, including the objects to prune."""
         keys = {_stored_key(state, part) for part in parts}
-        adopted = declarations.objects_to_adopt(state, ownership, sorted(keys, key=str))
-        to_prune = declarations.undeclared(state, ownership.owner, keys) if ownership.prune else ()
+        adopted = owners.objects_to_adopt(state, ownership, sorted(keys, key=str))
+        to_prune = owners.undeclared(state, ownership.owner, keys) if ownership.prune else ()
         now, is_atomic = self._context.now(), self._context.store.knows(versions.SINCE[Transaction])
         draft = DeclarationDraft(state, now, is_atomic=is_atomic)
         pruned = [PrunedObject(key=key) for key in to_prune if key.kind in _PRUNED_FIRST]
@@ -192,7 +192,7 @@ class DeclarationsApi:
             await slicer.checkpoint()
             if adds_edges and each.key.kind is ObjectKind.SERVICE:
                 draft.add(handovers.release_edge_ports(state, each.key.name, now))
-            draft.add(declarations.removal_command(each.key, now))
+            draft.add(owners.removal_command(each.key, now))
         intents = await draft.decide(parts, options)
         changed = (part for part, intent in zip(parts, intents, strict=True) if intent.needed)
         names = [part.name for part in changed if part.kind is ObjectKind.SERVICE]
@@ -201,10 +201,10 @@ class DeclarationsApi:
             if key.kind in _PRUNED_FIRST:
                 continue
             await slicer.checkpoint()
-            found = declarations.plan_prune(draft.state, key, ownership)
+            found = owners.plan_prune(draft.state, key, ownership)
             pruned.append(found)
             if not found.later and not found.stays:
-                draft.add(declarations.removal_command(key, now))
+                draft.add(owners.removal_command(key, now))
         if self._context.store.knows(versions.FIELDS_SINCE[ImportSpec, "stack"]):
             for key in (each for each in to_prune if each.kind is ObjectKind.SERVICE):
                 draft.add(handovers.pass_names(draft.state, state.services[key.name].spec, now))
@@ -348,7 +348,7 @@ async def _during_commit(intents: list[WriteIntent[Any]]) -> None:
 
 def _owned(request: warren_pb2.ApplyDeclarationRequest) -> Iterator[tuple[ObjectKey, Any]]:
     """Yields the requests for objects that can have an owner."""
-    for kind in declarations.OWNED_KINDS:
+    for kind in owners.OWNED_KINDS:
         for each in getattr(request, provenances.STATE_FIELDS[kind]):
             yield ObjectKey(kind=kind, name=name_of(each.spec)), each
 

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from warren.api import certificates, convert, identity_certificates, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.core.cluster import identity_rotation, identity_views
 from warren.core.cluster.identity_rotation import Reports
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
@@ -20,6 +20,7 @@ from warren.manager.time_slices import map_sliced
 from warren.manager.workers.sessions import Sessions
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.identity_ca import IdentityCaView
+from warren.pki import certificates, identity_certificates
 from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
 

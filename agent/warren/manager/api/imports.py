@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from warren.api import convert, warren_pb2
-from warren.core.federation import import_views
+from warren.core.plans import import_views
 from warren.core.plans import imports as import_plans
 from warren.core.specs import import_specs
 from warren.core.specs.merging import SpecEdit

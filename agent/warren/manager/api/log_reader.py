@@ -11,7 +11,7 @@ from contextlib import aclosing
 from dataclasses import dataclass
 
 from warren.api import warren_pb2
-from warren.core.log_sources import LogSelector
+from warren.core.services.log_sources import LogSelector
 from warren.manager.api import watches
 from warren.manager.api.log_lines import Lines
 from warren.manager.context import ManagerContext

@@ -11,11 +11,11 @@ from contextlib import suppress
 from datetime import timedelta
 from ipaddress import IPv4Address
 
-from warren.api import certificates, convert, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.bootstrap import mesh_proofs, tokens
 from warren.bootstrap.create import new_id
 from warren.bootstrap.tokens import Token
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.cluster import allocator
 from warren.core.federation import link_settings
 from warren.manager.api import writes
@@ -36,6 +36,7 @@ from warren.model.errors import (
     Unavailable,
 )
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeRole, NodeSpec, NodeStatus
+from warren.pki import certificates
 from warren.state import mesh_index
 from warren.state.cluster import ClusterState
 from warren.state.commands import AddNode

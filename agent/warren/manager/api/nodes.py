@@ -10,13 +10,13 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from warren.api import convert, warren_pb2
-from warren.core import drain_status, views
 from warren.core.cluster import managers
 from warren.core.federation import link_settings
 from warren.core.images import views as image_views
-from warren.core.plans import actions
+from warren.core.plans import actions, drain_status
 from warren.core.specs import merging
 from warren.core.specs.merging import SpecEdit
+from warren.core.views import object_views
 from warren.manager import time_slices
 from warren.manager.api import pages
 from warren.manager.api.action_plans import execute_planned
@@ -223,7 +223,7 @@ class NodesApi:
         pulled = self._prepuller.pulled if self._prepuller is not None else None
 
         def view_of(node: Node) -> warren_pb2.NodeView:
-            view = views.node_view(
+            view = object_views.node_view(
                 state, node, leader_id=leader_id, reachable=reachable, pulled=pulled
             )
             if sessions is not None:

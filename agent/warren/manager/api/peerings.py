@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from warren.api import certificates, convert, status, warren_pb2
+from warren.api import convert, status, warren_pb2
 from warren.bootstrap import invitations, tokens
 from warren.bootstrap.invitations import InvitationToken
 from warren.core.federation import lifecycle, link_settings, views
@@ -33,6 +33,7 @@ from warren.model.peerings import (
     PeeringView,
 )
 from warren.model.services import Secret
+from warren.pki import certificates
 from warren.state import commands as c
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState

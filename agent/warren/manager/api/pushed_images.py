@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
-from warren.core import names
+from warren.core.base import names
 from warren.core.images import copies, pruning, pushes, views
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write, transaction
 from warren.manager.authorization import ApiCaller

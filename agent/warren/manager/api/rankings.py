@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 
 from warren.api import convert, warren_pb2
-from warren.core import rankings
+from warren.core.placement import rankings
 from warren.core.plans import rankings as ranking_plans
 from warren.core.specs import ranking_specs
 from warren.manager import planning, time_slices

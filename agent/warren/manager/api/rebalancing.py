@@ -6,8 +6,9 @@ The client waits for each batch and calls again, so nothing keeps moving after i
 import logging
 
 from warren.api import convert, warren_pb2
-from warren.core import discards, moves
 from warren.core.placement import rebalancing
+from warren.core.plans import discards
+from warren.core.services import moves
 from warren.manager import planning
 from warren.manager.api import writes
 from warren.manager.api.writes import WriteOptions

@@ -1,8 +1,10 @@
-"""Handles RestartService, which queues a service's tasks. `core/restarts.py` replaces them."""
+"""Handles RestartService, which queues a service's tasks. `core/services/restarts.py` replaces
+them.
+"""
 
 from warren.api import warren_pb2
-from warren.core import restarts
 from warren.core.plans import actions
+from warren.core.services import restarts
 from warren.manager.api.action_plans import execute_planned
 from warren.manager.api.writes import WriteIntent, WriteOptions, transaction
 from warren.manager.authorization import ApiCaller

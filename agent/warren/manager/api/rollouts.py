@@ -6,11 +6,11 @@ from datetime import datetime
 from functools import partial
 
 from warren.api import convert, warren_pb2
-from warren.core import left_volumes
 from warren.core.plans import rollouts, service_mesh, services
 from warren.core.rollouts import actions, contexts, prepull, starts, views
 from warren.core.rollouts.contexts import RolloutContext
 from warren.core.specs import file_references
+from warren.core.volumes import left_volumes
 from warren.manager import planning, time_slices
 from warren.manager.api import service_checks, watches
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write

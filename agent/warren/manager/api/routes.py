@@ -3,9 +3,9 @@
 from functools import partial
 
 from warren.api import convert, warren_pb2
-from warren.core import routes as known_routes
 from warren.core.specs import assumptions, route_specs
 from warren.core.specs.merging import SpecEdit
+from warren.core.views import routes as known_routes
 from warren.manager import time_slices
 from warren.manager.api import route_certificates
 from warren.manager.api.writes import (

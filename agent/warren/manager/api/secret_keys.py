@@ -3,7 +3,7 @@
 import logging
 
 from warren.api import convert, warren_pb2
-from warren.core import secrets
+from warren.core.plans import secrets
 from warren.manager.api import writes
 from warren.manager.api.writes import WriteOptions
 from warren.manager.authorization import ApiCaller

@@ -5,7 +5,7 @@ the services that follow the secret, in the same command.
 """
 
 from warren.api import convert, warren_pb2
-from warren.core import secrets
+from warren.core.plans import secrets
 from warren.core.specs import route_secrets, shared_files
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices

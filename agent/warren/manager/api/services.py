@@ -8,8 +8,9 @@ from functools import partial
 from typing import Any
 
 from warren.api import convert, warren_pb2
-from warren.core import handovers, left_volumes, rankings, redaction, views
-from warren.core import routes as route_views
+from warren.core.base import redaction
+from warren.core.declarations import handovers
+from warren.core.placement import rankings
 from warren.core.plans import dependencies, route_settings, service_mesh, services
 from warren.core.plans import imports as import_plans
 from warren.core.plans import rankings as ranking_plans
@@ -27,6 +28,9 @@ from warren.core.specs import (
 )
 from warren.core.specs.image_metadata import ImageInspection
 from warren.core.specs.merging import SpecEdit
+from warren.core.views import object_views
+from warren.core.views import routes as route_views
+from warren.core.volumes import left_volumes
 from warren.manager import planning, time_slices
 from warren.manager.api import pages, route_certificates, service_checks, watches
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write, transaction
@@ -397,15 +401,15 @@ class ServicesApi:
         self, state: ClusterState, name: str, behind: tuple[Node, ...], *, summary: bool = False
     ) -> ServiceView:
         if summary:
-            view = views.service_summary(state, name, behind)
+            view = object_views.service_summary(state, name, behind)
         else:
             pulled = self._prepuller.pulled if self._prepuller is not None else None
-            view = views.service_view(state, name, self._context.now(), behind, pulled)
+            view = object_views.service_view(state, name, self._context.now(), behind, pulled)
         if view.service.spec.autoscale is not None:
             view = replace(view, autoscale=self._autoscale_status(name))
         if self._convergence is None or not self._context.is_leader():
             return view
-        return views.with_policy_warnings(
+        return object_views.with_policy_warnings(
             view, self._convergence.unguarded(state, state.services[name])
         )
 

@@ -6,9 +6,9 @@ from contextlib import aclosing
 from datetime import UTC, timedelta
 
 from warren.api import warren_pb2
-from warren.core import log_sources
-from warren.core.log_sources import LogSelector
 from warren.core.plans import actions
+from warren.core.services import log_sources
+from warren.core.services.log_sources import LogSelector
 from warren.manager.api import log_lines
 from warren.manager.api.action_plans import execute_planned
 from warren.manager.api.log_reader import LogStreamOpener, not_connected

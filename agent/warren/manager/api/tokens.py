@@ -3,7 +3,7 @@
 import logging
 from datetime import timedelta
 
-from warren.api import certificates, convert, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.bootstrap import tokens
 from warren.manager.api import writes
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
@@ -13,6 +13,7 @@ from warren.model.clusters import JoinToken
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.nodes import NodeRole
 from warren.model.views import JoinTokenView
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 from warren.state.commands import AddJoinToken, RemoveJoinToken
 

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, TypeVar
 
-from warren.core import secrets
+from warren.core.plans import secrets
 from warren.core.specs import shared_files
 from warren.core.specs.merging import SpecEdit
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write

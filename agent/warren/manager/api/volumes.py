@@ -5,8 +5,9 @@ from collections.abc import Iterable, Mapping
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
-from warren.core import volume_drivers, volumes
+from warren.core.plans import volumes
 from warren.core.specs.merging import SpecEdit
+from warren.core.volumes import volume_drivers
 from warren.manager import time_slices
 from warren.manager.api import fan_out
 from warren.manager.api.writes import (

@@ -5,9 +5,9 @@ It first runs on the local state without a read barrier, because the write that 
 one: it commits only while this manager leads, in which case the state was current. Every other
 outcome (a rejection, a dry run, no change) waits for a barrier first.
 
-A write that takes a port or anything else in `core/claims.py` waits for the previous such write,
-and is then decided again. `Store.settle` before that covers the writes of an earlier leader, and
-those whose call was canceled or timed out before their entry was committed.
+A write that takes a port or anything else in `core/declarations/claims.py` waits for the previous
+such write, and is then decided again. `Store.settle` before that covers the writes of an earlier
+leader, and those whose call was canceled or timed out before their entry was committed.
 
 If an earlier attempt of the call already made the change, `decide` gets the state that the change
 was applied to. The log returns the first outcome for the call's key, so the response is the same.
@@ -26,9 +26,10 @@ from typing import Any, Generic, TypeVar, cast
 
 from warren.api import convert
 from warren.api.methods import DEPLOYER
-from warren.core import claims, discards, permissions
-from warren.core.admission import findings, subjects
+from warren.core.admission import findings, permissions, subjects
 from warren.core.admission.findings import Finding, Warnings
+from warren.core.declarations import claims
+from warren.core.plans import discards
 from warren.core.specs.merging import SpecEdit
 from warren.manager import log_entries
 from warren.manager.admission import Admission, WebhooksPending

@@ -2,11 +2,12 @@
 
 from google.protobuf.message import DecodeError
 
-from warren.api import certificates, convert, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.core.federation import catalog_checks
 from warren.model.catalogs import Catalog
 from warren.model.errors import InvalidInput
 from warren.model.pem import certificates_in
+from warren.pki import certificates
 
 ENTRIES_MAX = 10_000
 """The limit on all list entries together, which bounds the time to convert and check a catalog."""

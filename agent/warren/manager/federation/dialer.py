@@ -18,7 +18,7 @@ from typing import Any
 import grpc
 from google.protobuf.message import DecodeError
 
-from warren.api import certificates, channels, duplex, methods, status, warren_pb2
+from warren.api import channels, duplex, methods, status, warren_pb2
 from warren.core.federation import catalog_checks, credentials, stream_problems
 from warren.manager.context import ManagerContext
 from warren.manager.federation import catalog_codec
@@ -27,6 +27,7 @@ from warren.manager.federation.stream import STREAM_ERRORS, PeerStream
 from warren.model.backoff import Backoff
 from warren.model.errors import InvalidInput
 from warren.model.peerings import DialerCredential
+from warren.pki import certificates
 from warren.retrying import RetryBackoff
 from warren.store.watch import wait_any_newer
 

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from functools import partial
 
 from warren.api import status
-from warren.core.federation import catalogs
-from warren.core.federation.catalogs import Catalogs
+from warren.core.catalogs import catalogs
+from warren.core.catalogs.catalogs import Catalogs
 from warren.manager import authorization
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext

@@ -1,6 +1,6 @@
 """Sends the values of exported secrets and configs to peers, and stores those of imported ones.
 
-`core/federation/files.py` makes the decisions. Both classes run on the leader, and a secret's
+`core/base/imported_files.py` makes the decisions. Both classes run on the leader, and a secret's
 plaintext exists only in its memory. All progress is in the log, so a new leader continues a delay.
 """
 
@@ -11,8 +11,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
-from warren.core import secrets
-from warren.core.federation import files, stream_problems
+from warren.core.base import imported_files
+from warren.core.federation import stream_problems
+from warren.core.plans import secrets
 from warren.manager.context import ManagerContext, ensure_secret_keys
 from warren.manager.workers.task_files import SecretDecryptor
 from warren.model.backoff import Backoff
@@ -45,7 +46,7 @@ class FileExporter:
     def value(self, peering: str, file: ExportedFile) -> bytes:
         """Returns the revision's value, or raises a WarrenError that may be sent to the peer."""
         state = self._context.store.state
-        key = files.exported_version(state, peering, file)
+        key = imported_files.exported_version(state, peering, file)
         if file.kind is FileKind.CONFIG:
             value = state.configs[file.name].newest.data
         elif self._decryptor.is_locked(state):
@@ -92,7 +93,7 @@ class FileImporter:
     async def _step(self, state: ClusterState, group: asyncio.TaskGroup) -> datetime | None:
         """Starts the transfers that are due, and returns the time at which more will be."""
         now = self._context.now()
-        plan = files.decide(state, now)
+        plan = imported_files.decide(state, now)
         due = {(peering, file) for peering, found in plan.due.items() for file in found}
         self._retries = {key: retry for key, retry in self._retries.items() if key in due}
         waiting = {key: each.at for key, each in self._retries.items() if each.at > now}
@@ -114,7 +115,7 @@ class FileImporter:
             if self._decryptor.is_locked(state) != was_locked:
                 self._retries.clear()
                 return
-            if files.have_changed(before, state):
+            if imported_files.have_changed(before, state):
                 return
             left = None if wake_at is None else (wake_at - self._context.now()).total_seconds()
             if left is not None and left <= 0:
@@ -146,12 +147,12 @@ class FileImporter:
         except WarrenError as error:
             problem = f"cannot get the value from {peering}: {error}"
         state = store.state
-        if not files.still_due(state, peering, file, now()):
+        if not imported_files.still_due(state, peering, file, now()):
             return
         found = references.stored(state, file.kind)[file.name]
         if not (problem := problem or await self._store(state, found, file, value)):
             return
-        if command := files.record_failure(found, file, problem, now()):
+        if command := imported_files.record_failure(found, file, problem, now()):
             logger.warning("%s %s: %s", file.kind.value, file.name, problem)
             await store.commit(command)
 
@@ -169,7 +170,7 @@ class FileImporter:
         except Exception as error:  # noqa: BLE001 - it is recorded as the problem
             # A peer's value must not stop the manager. The error's text might contain the value.
             return f"cannot use the value from {peer}: its check raised {type(error).__name__}"
-        record = files.record_stored(found, file)
+        record = imported_files.record_stored(found, file)
         if put is None:
             await self._context.store.commit(record)
             return ""

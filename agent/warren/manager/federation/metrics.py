@@ -3,14 +3,16 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 
-from warren.api.exposition import Metric, Sample, metric_family
-from warren.core.federation import files, import_views, views
+from warren.core.base import imported_files
+from warren.core.federation import views
+from warren.core.plans import import_views
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
 from warren.model.imports import ImportView
 from warren.model.peerings import PeeringState, PeeringView
 from warren.model.secrets import FileImport, FileImportState
 from warren.state.cluster import ClusterState
+from warren.telemetry.exposition import Metric, Sample, metric_family
 
 _Values = Iterable[tuple[Mapping[str, str], float | datetime | None]]
 
@@ -103,10 +105,17 @@ def _has_failed_over(view: ImportView) -> bool:
 
 def _of_files(state: ClusterState) -> Iterator[Metric]:
     named = [
-        ({"kind": files.kind_of(it).value, "name": it.spec.name, "peering": it.spec.from_}, it)
-        for it in files.imported_files(state)
+        (
+            {
+                "kind": imported_files.kind_of(it).value,
+                "name": it.spec.name,
+                "peering": it.spec.from_,
+            },
+            it,
+        )
+        for it in imported_files.imported_files(state)
     ]
-    statuses = [(labels, files.view(state, each)) for labels, each in named]
+    statuses = [(labels, imported_files.view(state, each)) for labels, each in named]
     yield _gauge(
         "imported_file_state",
         "1 for the current state of an imported secret or config, and 0 for the others.",

@@ -11,7 +11,7 @@ from hashlib import sha256
 
 import grpc
 
-from warren.api import certificates, channels, status, warren_pb2, warren_pb2_grpc
+from warren.api import channels, status, warren_pb2, warren_pb2_grpc
 from warren.bootstrap import invitations, join
 from warren.bootstrap.invitations import InvitationToken
 from warren.model import provenance
@@ -26,6 +26,7 @@ from warren.model.errors import (
 from warren.model.peerings import DialerCredential
 from warren.model.pem import certificates_in
 from warren.model.services import Secret
+from warren.pki import certificates
 
 TIMEOUT = timedelta(seconds=15)
 _CALL_TIMEOUT = timedelta(seconds=7)

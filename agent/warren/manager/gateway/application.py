@@ -12,7 +12,6 @@ from starlette.routing import BaseRoute, Route
 from starlette.types import ASGIApp
 
 from warren.api import methods
-from warren.client import reports
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.gateway import (
@@ -36,6 +35,7 @@ from warren.manager.gateway.rate_limit import RateLimiter
 from warren.manager.gateway.rest import RestHandlers
 from warren.manager.gateway.terminals import Terminals
 from warren.manager.rpc.router import Router
+from warren.model import units
 from warren.model.errors import InvalidInput, Unauthenticated, WarrenError
 
 Handler = Callable[[Request], Awaitable[Response]]
@@ -231,7 +231,7 @@ class _Sessions:
                 for method in methods.METHODS
                 if method.service == "Control" and method.callers & caller.roles
             ],
-            "until": reports.time_text(login.until) if login is not None else None,
+            "until": units.format_time(login.until) if login is not None else None,
             "cluster": cluster.spec.name,
             "manager": self._context.membership.name,
         }
@@ -240,7 +240,7 @@ class _Sessions:
         now = self._context.now()
         login = logins.login_of(caller, now)
         if isinstance(handler, dict):
-            handler = json_response({**handler, "until": reports.time_text(login.until)})
+            handler = json_response({**handler, "until": units.format_time(login.until)})
         handler.set_cookie(
             logins.COOKIE,
             logins.write(login, cluster_of(self._context.store.state).ca_key),

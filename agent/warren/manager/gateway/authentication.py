@@ -14,7 +14,6 @@ from datetime import datetime
 
 from starlette.requests import Request
 
-from warren.api import certificates
 from warren.api.methods import PEER
 from warren.bootstrap import access_tokens
 from warren.manager import authorization
@@ -23,6 +22,7 @@ from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.gateway import logins
 from warren.model import provenance
 from warren.model.errors import InvalidInput, PermissionDenied, Unauthenticated
+from warren.pki import certificates
 
 _CALL = re.compile(r"[A-Za-z0-9_-]{1,64}")
 _SAFE_METHODS = ("GET", "HEAD", "OPTIONS")

@@ -13,12 +13,12 @@ from functools import cached_property
 from itertools import islice
 from typing import Any
 
-from warren.client import reports
-from warren.core import rankings
+from warren.core.placement import rankings
 from warren.manager.context import ManagerContext
 from warren.manager.gateway import streams
 from warren.model.errors import WarrenError
 from warren.model.events import Event
+from warren.reports import change_reports
 from warren.state import maps
 from warren.state.cluster import ClusterState
 from warren.store.watch import Watch
@@ -191,4 +191,4 @@ def _nodes(before: ClusterState, after: ClusterState) -> Iterator[str]:
 
 
 def _event(event: Event) -> dict[str, Any]:
-    return {"index": event.index, **reports.event(event)}
+    return {"index": event.index, **change_reports.event(event)}

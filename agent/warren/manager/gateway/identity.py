@@ -9,12 +9,12 @@ from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from warren.api import certificates
 from warren.config import Config
 from warren.manager.api.certificates import node_ca
 from warren.manager.context import ManagerContext
 from warren.model.clusters import Cluster
 from warren.model.errors import FailedPrecondition
+from warren.pki import certificates
 
 if TYPE_CHECKING:
     from OpenSSL import SSL

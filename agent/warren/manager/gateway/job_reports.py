@@ -4,11 +4,12 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from warren.client import reports, runs
 from warren.core.jobs import schedules
+from warren.model import units
 from warren.model.jobs import JobPolicy
 from warren.model.services import Run, Service
 from warren.model.views import RunView
+from warren.reports import run_reports
 
 NEXT_TIMES = 5
 """The number of scheduled times in the report of a single job."""
@@ -47,7 +48,7 @@ def summary(job: Service) -> dict[str, Any]:
         "schedule": policy.schedule,
         "time_zone": policy.time_zone,
         "paused": policy.paused,
-        "next_at": reports.time_text(next_at) if next_at is not None else None,
+        "next_at": units.format_time(next_at) if next_at is not None else None,
         "running": [run.number for run in job.live_runs],
         "last_run": _run(job, last) if last is not None else None,
     }
@@ -59,16 +60,16 @@ def details(found: JobSchedule) -> dict[str, Any]:
     skipped = calendar.skipped if calendar is not None else None
     return {
         **summary(found.job),
-        "next_times": [reports.time_text(each) for each in found.next_times],
+        "next_times": [units.format_time(each) for each in found.next_times],
         "skipped": skipped
         and {
             "count": skipped.count,
-            "first": reports.time_text(skipped.first),
+            "first": units.format_time(skipped.first),
             "reason": skipped.reason,
         },
     }
 
 
 def _run(job: Service, run: Run) -> dict[str, Any]:
-    report = runs.report(RunView(service=job.spec.name, run=run))
+    report = run_reports.report(RunView(service=job.spec.name, run=run))
     return {key: report[key] for key in _RUN_KEYS}

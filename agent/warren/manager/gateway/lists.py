@@ -14,14 +14,15 @@ from typing import Any, TypeVar
 
 from starlette.datastructures import QueryParams
 
-from warren.client import job_results, reports
-from warren.core import names, views
+from warren.core.base import names
+from warren.core.views import object_views
 from warren.manager.gateway.error_responses import encode_json
 from warren.manager.time_slices import TimeSlicer, map_sliced
 from warren.model.errors import InvalidInput
 from warren.model.services import Service
 from warren.model.tasks import DesiredState, Task, TaskState
 from warren.model.views import ServiceStatus, ServiceView
+from warren.reports import job_results, service_reports
 from warren.state.cluster import ClusterState
 
 T = TypeVar("T")
@@ -117,7 +118,7 @@ async def read_all(stream: AsyncGenerator[bytes, None]) -> list[bytes]:
 
 def services(state: ClusterState, query: ListQuery, *, is_short: bool = False) -> bytes:
     """Returns a page of services. `is_short` limits each to the columns of a table."""
-    report = short if is_short else partial(reports.service, share_defaults=True)
+    report = short if is_short else partial(service_reports.service, share_defaults=True)
     found = [state.services[name] for name in sorted(state.services)]
     return page(
         found, partial(_service_value, state), query, lambda each: report(view_of(state, each))
@@ -180,11 +181,11 @@ def tasks(state: ClusterState, query: ListQuery) -> bytes:
 
 def task(found: TaskRow) -> dict[str, Any]:
     """Returns a task in the format of `warren ps -o json`, plus its service."""
-    return {"service": found.task.service, **reports.task(found.task, found.node)}
+    return {"service": found.task.service, **service_reports.task(found.task, found.node)}
 
 
 def _status(state: ClusterState, service: Service) -> ServiceStatus:
-    return views.service_status(state, service, state.tasks_of(service.spec.name))
+    return object_views.service_status(state, service, state.tasks_of(service.spec.name))
 
 
 def _service_value(state: ClusterState, service: Service, path: str) -> object:

@@ -13,7 +13,6 @@ from typing import Annotated, Any, NewType, Union, get_args, get_origin, get_typ
 from google.protobuf.descriptor import Descriptor, FieldDescriptor
 
 import warren
-from warren.client import reports
 from warren.core.problems.problem import Kind, Problem, Severity
 from warren.core.security.reports import FAIL_ON
 from warren.manager.gateway import (
@@ -41,6 +40,7 @@ from warren.model.json_objects import JsonObject
 from warren.model.rankings import RankingSpec
 from warren.model.services import Bytes, Protocol, Secret
 from warren.model.views import ServiceView
+from warren.reports import change_reports, service_reports
 
 Schema = dict[str, Any]
 
@@ -190,7 +190,7 @@ def _responses(answer: Schema, kind: str = "application/json") -> Schema:
 
 def _response_schema(endpoint: RestEndpoint, message: Any, schemas: dict[str, Schema]) -> Schema:
     if endpoint.method == "ListServices":
-        schemas["ServiceInList"] = schema_inference.schema_of(ServiceView, reports.service)
+        schemas["ServiceInList"] = schema_inference.schema_of(ServiceView, service_reports.service)
         schemas["ShortService"] = schema_inference.schema_of(ServiceView, lists.short)
         named = ("ServiceInList", "ShortService")
         return _page({"anyOf": [{"$ref": f"#/components/schemas/{name}"} for name in named]})
@@ -443,7 +443,9 @@ def _extra_paths() -> dict[str, Schema]:
                 "operationId": "getPastEvents",
                 "summary": "list the events that this manager has recorded, newest first",
                 "parameters": _list_parameters(),
-                "responses": _responses(_page(schema_inference.schema_of(Event, reports.event))),
+                "responses": _responses(
+                    _page(schema_inference.schema_of(Event, change_reports.event))
+                ),
             }
         },
         "/session": {

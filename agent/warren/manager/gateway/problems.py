@@ -13,9 +13,8 @@ from typing import Any
 from starlette.requests import Request
 from starlette.responses import Response
 
-from warren.api import certificates, convert, methods, warren_pb2
+from warren.api import convert, methods, warren_pb2
 from warren.bootstrap import node_files
-from warren.client import reports
 from warren.core.problems import report
 from warren.core.problems.control_plane import ManagerFacts
 from warren.core.problems.problem import Problem, Severity
@@ -25,8 +24,10 @@ from warren.manager.context import cluster_of
 from warren.manager.gateway import lists
 from warren.manager.gateway.error_responses import json_response
 from warren.manager.gateway.rest import RestHandlers
+from warren.model import units
 from warren.model.errors import DeadlineExceeded, Unavailable
 from warren.model.views import ClusterView
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 
 MAX_AGE = 3.0
@@ -150,5 +151,5 @@ def to_plain(problem: Problem) -> dict[str, Any]:
         "kind": problem.kind.value,
         "name": problem.name,
         "message": problem.message,
-        "since": reports.time_text(problem.since) if problem.since is not None else None,
+        "since": units.format_time(problem.since) if problem.since is not None else None,
     }

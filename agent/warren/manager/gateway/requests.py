@@ -13,7 +13,7 @@ from google.protobuf.message import Message
 from starlette.requests import Request
 
 from warren.api import convert
-from warren.client import declaration_calls
+from warren.client.calls import declaration_calls
 from warren.manager.api.declarations import check_section_size
 from warren.manager.gateway import field_types
 from warren.manager.gateway.endpoints import RestEndpoint

@@ -11,9 +11,6 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from warren.api import convert, methods, warren_pb2
-from warren.client import custom_resource_reports, reports
-from warren.client.answers import LogLine
-from warren.client.store_calls import MOVE_TIMEOUT
 from warren.core.custom_resources import specs as custom_resource_specs
 from warren.manager import planning, time_slices
 from warren.manager.authorization import ApiCaller
@@ -35,6 +32,9 @@ from warren.model import containers
 from warren.model.errors import InvalidInput
 from warren.model.records import replace
 from warren.model.service_graph import MAX_WINDOW
+from warren.model.stores import MOVE_TIMEOUT
+from warren.model.views import LogLine
+from warren.reports import custom_resource_reports, service_reports
 from warren.state.cluster import ClusterState
 
 TIMEOUT = 30.0
@@ -181,7 +181,7 @@ class RestHandlers:
             if line.notice:
                 return {"notice": line.notice}
             task = self.context.store.state.tasks.get(line.task_id)
-            return reports.log_line(line, task.name if task is not None else line.task_id)
+            return service_reports.log_line(line, task.name if task is not None else line.task_id)
 
         return await streams.items(request, _lines(stream), write)
 

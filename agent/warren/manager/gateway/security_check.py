@@ -6,8 +6,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from warren.api import convert, methods, warren_pb2
-from warren.core import routes
 from warren.core.security.facts import ClusterFacts
+from warren.core.views import routes
 from warren.manager import time_slices
 from warren.manager.gateway.error_responses import json_response
 from warren.manager.gateway.rest import TIMEOUT, RestHandlers

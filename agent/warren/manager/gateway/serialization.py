@@ -7,19 +7,6 @@ from typing import Any
 from google.protobuf.message import Message
 
 from warren.api import convert
-from warren.client import (
-    admission_reports,
-    custom_resource_reports,
-    identities,
-    import_reports,
-    peering_reports,
-    ranking_reports,
-    reports,
-    runs,
-    traffic_reports,
-    usage_history_reports,
-)
-from warren.client.answers import LogLine
 from warren.manager.gateway import field_types
 from warren.model import manifest, units
 from warren.model.accesses import Access
@@ -54,6 +41,7 @@ from warren.model.views import (
     ClusterView,
     ConfigView,
     JoinTokenView,
+    LogLine,
     MeshView,
     NodeImages,
     NodeView,
@@ -68,23 +56,44 @@ from warren.model.views import (
     VolumeView,
 )
 from warren.model.volumes import Volume, VolumeSpec
+from warren.reports import (
+    admission_reports,
+    change_reports,
+    cluster_reports,
+    credential_reports,
+    custom_resource_reports,
+    file_reports,
+    identity_reports,
+    import_reports,
+    mesh_reports,
+    node_reports,
+    peering_reports,
+    ranking_reports,
+    rollout_reports,
+    route_reports,
+    run_reports,
+    service_reports,
+    traffic_reports,
+    usage_history_reports,
+    volume_reports,
+)
 
 Report = Callable[[Any], object]
 
 
 def service(view: ServiceView) -> dict[str, Any]:
     """Returns the report of a service, with its tasks and its latest rollout."""
-    rollout = reports.rollout(view.rollout) if view.rollout is not None else None
+    rollout = rollout_reports.rollout(view.rollout) if view.rollout is not None else None
     return {
-        **reports.service(view),
+        **service_reports.service(view),
         "provenance": _provenance(view.service.provenance),
-        "tasks": reports.tasks(view),
+        "tasks": service_reports.tasks(view),
         "rollout": rollout,
     }
 
 
 def _node(view: NodeView) -> dict[str, Any]:
-    return {**reports.node(view), "provenance": _provenance(view.node.provenance)}
+    return {**node_reports.node(view), "provenance": _provenance(view.node.provenance)}
 
 
 def _provenance(found: Provenance | None) -> dict[str, Any]:
@@ -93,62 +102,62 @@ def _provenance(found: Provenance | None) -> dict[str, Any]:
     return {
         "owner": known.owner,
         "declared_keys": list(known.declared_keys),
-        "changed_at": reports.time_text(known.changed_at) if known.changed_at else None,
+        "changed_at": units.format_time(known.changed_at) if known.changed_at else None,
         "changed_by": known.changed_by,
         "origin": known.origin,
     }
 
 
 _REPORT_BY_TYPE: Mapping[type, Report] = {
-    Access: reports.access,
+    Access: credential_reports.access,
     AdmissionPolicySpec: manifest.to_dict,
     AdmissionPolicyView: admission_reports.report,
-    AutolockView: reports.autolock,
-    CertificateView: reports.certificate,
+    AutolockView: credential_reports.autolock,
+    CertificateView: route_reports.certificate,
     ClusterSpec: manifest.to_dict,
-    ClusterView: reports.cluster,
+    ClusterView: cluster_reports.cluster,
     ConfigSpec: manifest.to_dict,
-    ConfigView: reports.config,
+    ConfigView: file_reports.config,
     CustomResource: custom_resource_reports.resource,
     CustomResourceDefinitionSpec: manifest.to_dict,
     CustomResourceDefinitionView: custom_resource_reports.definition,
     CustomResourceSpec: manifest.to_dict,
     CustomResourceStatus: manifest.to_dict,
-    Event: reports.event,
-    IdentityCaView: identities.ca_report,
-    IdentityView: identities.report,
+    Event: change_reports.event,
+    IdentityCaView: identity_reports.ca_report,
+    IdentityView: identity_reports.report,
     ImportSpec: manifest.to_dict,
     ImportView: import_reports.report,
-    JoinTokenView: reports.join_token,
-    LeaseView: reports.lease,
-    LogLine: lambda line: reports.log_line(line, ""),
-    MeshView: reports.mesh,
+    JoinTokenView: credential_reports.join_token,
+    LeaseView: cluster_reports.lease,
+    LogLine: lambda line: service_reports.log_line(line, ""),
+    MeshView: mesh_reports.mesh,
     NamedRoute: manifest.to_dict,
-    NodeImages: reports.node_images,
+    NodeImages: node_reports.node_images,
     NodeSpec: manifest.to_dict,
     NodeView: _node,
     PeeringView: peering_reports.peering,
     RankingSpec: manifest.to_dict,
     RankingView: ranking_reports.report,
-    Rebalanced: reports.rebalanced,
-    Rollout: reports.rollout_record,
-    RolloutPlan: reports.rollout_plan,
-    RolloutView: reports.rollout,
-    RouteView: reports.route,
-    RunView: runs.report,
-    SecretKeysView: reports.secret_keys,
+    Rebalanced: node_reports.rebalanced,
+    Rollout: rollout_reports.rollout_record,
+    RolloutPlan: rollout_reports.rollout_plan,
+    RolloutView: rollout_reports.rollout,
+    RouteView: route_reports.route,
+    RunView: run_reports.report,
+    SecretKeysView: credential_reports.secret_keys,
     SecretSpec: manifest.to_dict,
-    SecretView: reports.secret,
+    SecretView: file_reports.secret,
     ServiceGraph: traffic_reports.graph,
-    ServiceHistory: reports.history,
-    ServiceSpec: reports.spec,
+    ServiceHistory: rollout_reports.history,
+    ServiceSpec: service_reports.spec,
     ServiceView: service,
-    StoreMoved: reports.store_moved,
-    StoreView: reports.store,
+    StoreMoved: cluster_reports.store_moved,
+    StoreView: cluster_reports.store,
     UsageHistory: usage_history_reports.history,
     Volume: lambda found: manifest.to_dict(found.spec),
     VolumeSpec: manifest.to_dict,
-    VolumeView: reports.volume,
+    VolumeView: volume_reports.volume,
 }
 REPORTS = {kind.__name__: (kind, report) for kind, report in _REPORT_BY_TYPE.items()}
 """The model class and the report function for each message name."""
@@ -180,7 +189,7 @@ def _value(shape: field_types.FieldType, value: Any) -> Any:
         case "object":
             return to_plain(value)
         case "time":
-            return reports.time_text(value.ToDatetime(tzinfo=UTC))
+            return units.format_time(value.ToDatetime(tzinfo=UTC))
         case "duration":
             return units.format_duration(value.ToTimedelta())
         case "enum":

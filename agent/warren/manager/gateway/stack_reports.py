@@ -8,13 +8,13 @@ from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from warren.client import job_results, stacks
 from warren.manager.gateway import lists
 from warren.model.errors import NotFound
 from warren.model.provenance import ObjectKind
 from warren.model.secrets import FileKind
 from warren.model.services import Service
 from warren.model.views import ServiceStatus, ServiceView
+from warren.reports import job_results, stack_reports
 from warren.state import mounts, provenances, references, routes
 from warren.state.cluster import ClusterState
 
@@ -32,16 +32,16 @@ class StackObject:
     view: ServiceView | None = None
 
 
-def every(state: ClusterState) -> tuple[stacks.Stack, ...]:
+def every(state: ClusterState) -> tuple[stack_reports.Stack, ...]:
     """Returns the stacks that have services, sorted by name."""
     grouped = (each for each in state.services.values() if each.spec.stack or _owner(each))
-    return stacks.of_services(_views(state, grouped))
+    return stack_reports.of_services(_views(state, grouped))
 
 
-def named(state: ClusterState, name: str) -> stacks.Stack:
+def named(state: ClusterState, name: str) -> stack_reports.Stack:
     """Returns a stack, which may have no services. Raises NotFound if it has no objects at all."""
     members = provenances.services_of_stack(state, name)
-    stack = stacks.Stack(name=name, services=_views(state, members))
+    stack = stack_reports.Stack(name=name, services=_views(state, members))
     if not name or not (stack.services or _others(state, name)):
         raise NotFound(f"there is no stack {name}")
     return stack
@@ -68,7 +68,7 @@ def objects(state: ClusterState, name: str) -> list[StackObject]:
     return [*workloads, *own_routes, *_others(state, name, used)]
 
 
-def summary(stack: stacks.Stack) -> dict[str, Any]:
+def summary(stack: stack_reports.Stack) -> dict[str, Any]:
     """Returns a stack's counts, its health, and its first problems with failures first."""
     services = [view for view in stack.services if not view.service.spec.is_job]
     problems = sorted(filter(None, map(_problem, stack.services)), key=lambda p: not p["failing"])

@@ -12,19 +12,19 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from warren.api import methods
-from warren.client import reports
-from warren.client.stacks import Stack
-from warren.core import names, redaction
+from warren.core.base import names, redaction
 from warren.core.rollouts import views as rollout_views
 from warren.core.specs import merging
 from warren.manager import time_slices
 from warren.manager.gateway import job_reports, lists, requests, stack_reports
 from warren.manager.gateway.error_responses import json_response
 from warren.manager.gateway.rest import RestHandlers
-from warren.model import manifest
+from warren.model import manifest, units
 from warren.model.errors import InvalidInput, NotFound
 from warren.model.services import Service, TaskTemplate
 from warren.model.views import Change
+from warren.reports import change_reports
+from warren.reports.stack_reports import Stack
 from warren.state.cluster import ClusterState
 
 
@@ -91,7 +91,7 @@ def _task_report(found: lists.TaskRow) -> dict[str, Any]:
     return {
         **lists.task(found),
         "run": task.run,
-        "created_at": reports.time_text(task.created_at),
+        "created_at": units.format_time(task.created_at),
         "template": manifest.to_dict(redaction.redact(task.template)),
     }
 
@@ -169,7 +169,7 @@ READS = (
         summary="compare the task templates of two revisions",
         find=_diff,
         kind=RevisionDiff,
-        report=lambda diff: {"changes": reports.changes(diff.changes)},
+        report=lambda diff: {"changes": change_reports.changes(diff.changes)},
         numbers=("from", "to"),
     ),
 )

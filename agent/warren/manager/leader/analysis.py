@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 
 from warren.core.rollouts import analyses
 from warren.core.rollouts.analyses import DueAnalysis
-from warren.drivers.ports import AnalysisRunner, ProbeResult
+from warren.drivers.checks.protocols import AnalysisRunner, ProbeResult
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
 from warren.model.backoff import Backoff

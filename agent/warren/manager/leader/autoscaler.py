@@ -17,7 +17,7 @@ from warren.api import convert
 from warren.core.autoscaling import autoscaler, loads
 from warren.core.autoscaling.autoscaler import Evaluation
 from warren.core.autoscaling.loads import Readings, UsageQuery
-from warren.drivers.prometheus import PrometheusClient
+from warren.drivers.checks.prometheus import PrometheusClient
 from warren.manager.api import usages
 from warren.manager.context import ManagerContext
 from warren.manager.time_slices import TimeSlicer

@@ -9,7 +9,7 @@ import logging
 from collections.abc import Mapping
 from datetime import timedelta
 
-from warren.core import routes
+from warren.core.views import routes
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
 from warren.model.errors import WarrenError

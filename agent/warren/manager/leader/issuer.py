@@ -12,11 +12,10 @@ from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from warren.api import certificates as keys
 from warren.core.certificates import directories, orders, pem, requirements, sharing, views
 from warren.core.certificates.orders import CertificatePlan
 from warren.core.cluster import nodes
-from warren.drivers.ports import AcmeClient
+from warren.drivers.acme.protocols import AcmeClient
 from warren.manager.context import ManagerContext, ensure_secret_keys
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.task_files import SecretDecryptor
@@ -29,6 +28,7 @@ from warren.model.certificates import (
 from warren.model.errors import DriverError, FailedPrecondition, InvalidInput, WarrenError
 from warren.model.secrets import FileKind, SecretSpec
 from warren.model.services import Secret
+from warren.pki import certificates as keys
 from warren.retrying import RetryBackoff
 from warren.state import maps, references, versions
 from warren.state.cluster import ClusterState
@@ -58,7 +58,7 @@ AcmeClientFactory = Callable[[AcmeSettings, Secret, str], AcmeClient]
 
 def open_acme(settings: AcmeSettings, key: Secret, binding: str) -> AcmeClient:
     """Returns the real ACME client. It is imported lazily, to save memory where it is unused."""
-    from warren.drivers.acme import Acme
+    from warren.drivers.acme.client import Acme
 
     return Acme(settings, key, binding)
 

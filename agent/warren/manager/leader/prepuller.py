@@ -7,7 +7,7 @@ A move has one target, and its tasks can run nowhere else afterward, so only a s
 it continue. `core/volume_moves/images.py` lists its images, which a deployment can change.
 
 The same holds for any single task that stops before its successor starts. The reconciler requests
-those pulls (`core/image_pulls.py`), and asks again if one has failed.
+those pulls (`core/base/image_pulls.py`), and asks again if one has failed.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ from datetime import timedelta
 from functools import partial
 
 from warren.api import convert, warren_pb2
-from warren.core.image_pulls import ImagePull, PullResults
+from warren.core.base.image_pulls import ImagePull, PullResults
 from warren.core.images import copies
 from warren.core.plans import rollouts as plans
 from warren.core.rollouts import prepull

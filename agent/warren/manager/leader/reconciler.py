@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from dataclasses import fields
 from datetime import datetime, timedelta
 
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.core.reconcile import Inputs, Reconciliation
 from warren.core.traffic import drain
 from warren.manager import log_entries

@@ -10,7 +10,7 @@ import asyncio
 import logging
 from itertools import islice
 
-from warren.core import secrets
+from warren.core.plans import secrets
 from warren.manager.context import ManagerContext
 from warren.model.errors import WarrenError
 from warren.model.secrets import FileKey, FileKind, SecretKeys

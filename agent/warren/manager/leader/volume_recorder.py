@@ -7,8 +7,9 @@ volumes with its own records.
 import logging
 from datetime import timedelta
 
-from warren.core import volume_data, volume_holds
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
+from warren.core.services import volume_holds
+from warren.core.volumes import volume_data
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
 from warren.model.backoff import Backoff

@@ -10,7 +10,7 @@ import logging
 from collections.abc import Mapping
 from datetime import timedelta
 
-from warren.core import volume_drivers
+from warren.core.volumes import volume_drivers
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
 from warren.model.backoff import Backoff

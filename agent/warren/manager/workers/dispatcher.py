@@ -16,8 +16,8 @@ from functools import lru_cache
 import grpc
 
 from warren.api import convert, status, warren_pb2
-from warren.core import volume_drivers
 from warren.core.cluster import heartbeats, nodes
+from warren.core.volumes import volume_drivers
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.rpc import redirects

@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from warren.api import convert, warren_pb2
-from warren.core import assignment_deltas
-from warren.core.assignment import Assignments
-from warren.core.decisions import Pauses, complete
+from warren.core.assignments import assignment_deltas
+from warren.core.assignments.assignment import Assignments
+from warren.core.base.decisions import Pauses, complete
 from warren.model.assignments import AssignmentDelta, Peer, ServiceTraffic
 from warren.model.edges import EdgeTable
 from warren.state import maps

@@ -11,9 +11,7 @@ from contextlib import suppress
 from functools import lru_cache
 from itertools import islice
 
-from warren.api import certificates, convert, identity_certificates, warren_pb2
-from warren.api.certificates import ClusterCa
-from warren.api.identity_certificates import IdentitySigner
+from warren.api import convert, warren_pb2
 from warren.core.cluster import identity_names, identity_rotation
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.time_slices import TimeSlicer
@@ -21,6 +19,9 @@ from warren.manager.workers.sessions import Session
 from warren.model.errors import Conflict, WarrenError
 from warren.model.features import Feature
 from warren.model.identity_ca import IdentityTrust, IssuedIdentity
+from warren.pki import certificates, identity_certificates
+from warren.pki.certificates import ClusterCa
+from warren.pki.identity_certificates import IdentitySigner
 from warren.state.cluster import ClusterState
 
 logger = logging.getLogger(__name__)

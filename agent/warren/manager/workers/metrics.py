@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from typing import get_args
 
-from warren.api.exposition import Metric, Sample, counter, gauge, metric_family
 from warren.manager.workers.publisher import MessageKind, PublisherCounts
+from warren.telemetry.exposition import Metric, Sample, counter, gauge, metric_family
 
 
 def session_metrics(sessions: int, counts: PublisherCounts) -> tuple[Metric, ...]:

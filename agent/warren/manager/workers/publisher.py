@@ -19,9 +19,10 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
 from typing import Literal
 
-from warren.api import certificates, convert, warren_pb2
-from warren.core import assignment, assignment_deltas, decisions
-from warren.core.assignment import Assignments
+from warren.api import convert, warren_pb2
+from warren.core.assignments import assignment, assignment_deltas
+from warren.core.assignments.assignment import Assignments
+from warren.core.base import decisions
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.time_slices import run_sliced
 from warren.manager.workers import identities
@@ -31,6 +32,7 @@ from warren.manager.workers.sessions import Session
 from warren.manager.workers.task_files import SecretDecryptor, SentFiles
 from warren.model.clusters import CaTrust
 from warren.model.errors import LeaderMoved
+from warren.pki import certificates
 from warren.state import maps
 from warren.state.cluster import ClusterState
 from warren.store.watch import Watch, wait_any_newer

@@ -15,7 +15,7 @@ from dataclasses import dataclass, replace
 from types import MappingProxyType
 
 from warren.api import convert, warren_pb2
-from warren.core.assignment import Assignments
+from warren.core.assignments.assignment import Assignments
 from warren.model import registries
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.secrets import (

@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from datetime import timedelta
 from pathlib import Path
 
-from warren.drivers.ports import Runtime
+from warren.drivers.runtime.protocols import Runtime
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
 from warren.model.instances import Instance

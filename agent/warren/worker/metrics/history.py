@@ -16,9 +16,11 @@ from pathlib import Path
 
 from warren.core.usage_history import sampling
 from warren.core.usage_history.sampling import Source
-from warren.drivers.ports import Ingress, Instance, Runtime
+from warren.drivers.edge.protocols import Ingress
+from warren.drivers.runtime.protocols import Runtime
 from warren.model.assignments import Assignment
 from warren.model.errors import WarrenError
+from warren.model.instances import Instance
 from warren.model.proxy_stats import ProxyStats
 from warren.model.usage_history import STEP, NodeSamples
 from warren.worker.metrics import usages

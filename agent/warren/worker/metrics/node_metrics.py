@@ -3,11 +3,13 @@
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
-from warren.api.exposition import Metric, Sample, counter, gauge, metric_family
-from warren.drivers.ports import DropCounts, IngressStats, PeerStatus
+from warren.drivers.edge.protocols import IngressStats
+from warren.drivers.firewall.protocols import DropCounts
+from warren.drivers.wireguard.protocols import PeerStatus
 from warren.model.assignments import Peer
 from warren.model.tasks import Task
 from warren.model.volumes import VolumeUsage
+from warren.telemetry.exposition import Metric, Sample, counter, gauge, metric_family
 from warren.worker.tasks.pruner import PrunerMetrics
 
 PEERS = "peers"

@@ -5,9 +5,9 @@ The labels come from the specs alone, so nothing that an application sends can a
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
-from warren.api.exposition import Buckets, Metric, Sample, histogram_family, metric_family
 from warren.model.proxy_stats import LATENCY_BOUNDS_MS, OutboundStats, ProxyStats
 from warren.model.tasks import Task, TaskState
+from warren.telemetry.exposition import Buckets, Metric, Sample, histogram_family, metric_family
 
 _Labels = Mapping[str, str]
 _COUNTER, _GAUGE = "counter", "gauge"

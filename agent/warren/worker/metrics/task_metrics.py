@@ -3,11 +3,11 @@
 from collections.abc import Callable, Iterable, Mapping
 from types import MappingProxyType
 
-from warren.api.exposition import Metric, Sample, metric_family
 from warren.core.tasks.lifecycle import TaskProgress
 from warren.model.identity_ca import ServedIdentity
 from warren.model.tasks import Task, TaskState
 from warren.model.usages import TaskUsage
+from warren.telemetry.exposition import Metric, Sample, metric_family
 
 _TasksWithProgress = Iterable[tuple[Task, TaskProgress]]
 _COUNTER, _GAUGE = "counter", "gauge"

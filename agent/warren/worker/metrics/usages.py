@@ -9,8 +9,10 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 from pathlib import Path
 
-from warren.drivers.ports import Ingress, Instance, Runtime
+from warren.drivers.edge.protocols import Ingress
+from warren.drivers.runtime.protocols import Runtime
 from warren.model import containers
+from warren.model.instances import Instance
 from warren.model.tasks import Task
 from warren.model.usages import HostUsage, NodeUsage, TaskUsage
 

@@ -12,9 +12,10 @@ from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 
-from warren.core.federation import catalogs, link_health
+from warren.core.catalogs import catalogs
+from warren.core.federation import link_health
 from warren.core.federation.link_health import PING_INTERVAL, LinkHealth, LinkState
-from warren.drivers.border.protocol import Border, BorderConfig
+from warren.drivers.border.protocols import Border, BorderConfig
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.catalogs import ExportedPort
 from warren.model.errors import DriverError

@@ -12,7 +12,7 @@ from warren.worker.conditions import Check
 from warren.worker.sync_loop import SyncLoop
 
 if TYPE_CHECKING:
-    from warren.drivers.border.protocol import Border
+    from warren.drivers.border.protocols import Border
     from warren.worker.network.border import BorderController
 
 

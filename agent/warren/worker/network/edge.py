@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 from warren.core.edge import plan
 from warren.core.tasks import endpoints
-from warren.drivers.ports import Ingress, IngressReport
+from warren.drivers.edge.protocols import Ingress, IngressReport
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.edges import EdgeReport, EdgeTable, ServedCertificate
 from warren.model.errors import WarrenError

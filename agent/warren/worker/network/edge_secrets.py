@@ -42,7 +42,7 @@ class SecretParser:
 
 def read_certificate(name: str, version: int, data: bytes) -> ProxyCertificate | str:
     """Returns the certificate chain and its key, or an error message if they are invalid."""
-    # Only edge nodes need this library. `worker/session/certificates.py` explains its cost.
+    # Only edge nodes need this library. `worker/certificates.py` explains its cost.
     from warren.core.certificates import pem
 
     try:

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta
 
-from warren.drivers.ports import Mesh, MeshConfig
+from warren.drivers.wireguard.protocols import Mesh, MeshConfig
 from warren.model.assignments import Assignment
 from warren.model.nodes import DEFAULT_MESH_KEEPALIVE, NodeMesh
 from warren.worker.conditions import Check, ignore

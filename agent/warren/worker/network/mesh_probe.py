@@ -8,8 +8,8 @@ import asyncio
 from collections.abc import Callable, Mapping
 from datetime import datetime, timedelta
 
-from warren.drivers.ports import Mesh, PeerStatus
 from warren.drivers.wireguard.pings import Pinger
+from warren.drivers.wireguard.protocols import Mesh, PeerStatus
 from warren.model.assignments import Peer
 from warren.model.views import MeshLink
 

@@ -7,7 +7,8 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from warren.drivers.ports import Mesh, TaskNetwork
+from warren.drivers.runtime.protocols import TaskNetwork
+from warren.drivers.wireguard.protocols import Mesh
 from warren.model.assignments import Assignment
 from warren.model.conditions import Subsystem
 from warren.worker.conditions import CheckFactory, unchecked

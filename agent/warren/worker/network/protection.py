@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from warren.config import Config
 from warren.core.traffic import protection
-from warren.drivers.ports import NodeFirewall
+from warren.drivers.firewall.protocols import NodeFirewall
 from warren.model.assignments import Assignment
 from warren.model.conditions import Subsystem
 from warren.model.reserved_ports import ReservedPort

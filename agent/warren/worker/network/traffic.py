@@ -16,16 +16,10 @@ from warren.core.cluster import addresses
 from warren.core.federation import border_reach, export_frontends, import_callers
 from warren.core.tasks import endpoints
 from warren.core.traffic import dns, ipv6_ports, network_policy, reserved_ports
-from warren.drivers.ports import (
-    Balancer,
-    BalancerConfig,
-    Guard,
-    GuardConfig,
-    Ingress,
-    Ipv6Ports,
-    Resolver,
-    ResolverConfig,
-)
+from warren.drivers.balancer.protocols import Balancer, BalancerConfig, Ipv6Ports
+from warren.drivers.dns.protocols import Resolver, ResolverConfig
+from warren.drivers.edge.protocols import Ingress
+from warren.drivers.firewall.protocols import Guard, GuardConfig
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.callers import Callers
 from warren.model.conditions import Subsystem
@@ -39,9 +33,9 @@ from warren.worker.conditions import CheckFactory, ignore, unchecked
 from warren.worker.network.border_probe import BorderProbe
 from warren.worker.network.edge import IngressController
 from warren.worker.network.mesh_probe import Ping
-from warren.worker.network.proxies import ProxyController
 from warren.worker.notify import Notifier
 from warren.worker.sync_loop import SyncLoop
+from warren.worker.tasks.proxies import ProxyController
 from warren.worker.tasks.reporter import StatusReporter
 
 log = logging.getLogger(__name__)

@@ -19,7 +19,7 @@ async def receiving(images: PushedImages, blob: ImageBlob) -> AsyncIterator["Run
 
 
 class RunningUpload:
-    """An upload that is in progress. Implements `ports.RunningCommand`."""
+    """An upload that is in progress. Implements `RunningCommand`."""
 
     def __init__(self, images: PushedImages, blob: ImageBlob) -> None:
         self._input: asyncio.Queue[bytes] = asyncio.Queue(maxsize=1)

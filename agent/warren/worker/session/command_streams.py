@@ -16,10 +16,11 @@ import grpc
 
 from warren import compression
 from warren.api import convert, status, warren_pb2, warren_pb2_grpc
-from warren.drivers.ports import CommandRequest, Commands, Instance, RunningCommand
+from warren.drivers.runtime.protocols import CommandRequest, Commands, RunningCommand
 from warren.model import containers, signals
 from warren.model.copies import CopyOrder
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, InvalidInput
+from warren.model.instances import Instance
 from warren.model.pushed_images import ImageBlob
 from warren.model.units import format_duration
 from warren.model.volumes import Volume

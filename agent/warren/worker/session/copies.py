@@ -19,12 +19,13 @@ from typing import BinaryIO, Protocol
 
 from warren.copying import accounts, packing, roots, unpacking
 from warren.copying.roots import ContainerRoot
-from warren.drivers import volume_fills
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.ports import Commands, Instance
+from warren.drivers.host.host_errors import as_driver_error
 from warren.drivers.runtime import fifos
+from warren.drivers.runtime.protocols import Commands
+from warren.drivers.volumes import volume_fills
 from warren.model.copies import NOT_EMPTY, CopyOrder, FileChange
 from warren.model.errors import FailedPrecondition, NotFound
+from warren.model.instances import Instance
 from warren.model.volumes import Volume
 
 _KERNEL_DIRS = ("/proc", "/sys", "/dev")
@@ -173,7 +174,7 @@ async def _running(
 
 
 class RunningCopy:
-    """A copy that is in progress. Implements `ports.RunningCommand`."""
+    """A copy that is in progress. Implements `RunningCommand`."""
 
     def __init__(self, work: _Work, finish: Callable[[], Awaitable[int]]) -> None:
         """`finish` runs after `work` has succeeded, and returns the exit code."""

@@ -6,7 +6,8 @@ import platform
 from pathlib import Path
 
 import warren
-from warren.drivers.ports import Mesh, Runtime
+from warren.drivers.runtime.protocols import Runtime
+from warren.drivers.wireguard.protocols import Mesh
 from warren.model.errors import WarrenError
 from warren.model.features import ALL_FEATURES
 from warren.model.nodes import NodeDescription

@@ -19,7 +19,7 @@ from datetime import timedelta
 import grpc
 
 from warren.api import convert, duplex, status, warren_pb2, warren_pb2_grpc
-from warren.core.assignment_deltas import apply_delta, reuse_unchanged
+from warren.core.assignments.assignment_deltas import apply_delta, reuse_unchanged
 from warren.core.cluster import heartbeats
 from warren.model.assignments import Assignment, AssignmentDelta, ManagerAddress
 from warren.model.clusters import CaTrust, ClusterSpec

@@ -11,7 +11,7 @@ from datetime import timedelta
 from typing import Any, Protocol
 
 from warren.api import convert, warren_pb2
-from warren.drivers.ports import ExecOutput, ImageStore
+from warren.drivers.runtime.protocols import ExecOutput, ImageStore
 from warren.model.errors import FailedPrecondition
 from warren.model.node_checks import NodeCheckOrder
 from warren.model.pushed_images import HoldOrder, ImageSource

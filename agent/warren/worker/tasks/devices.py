@@ -13,7 +13,7 @@ from pathlib import Path
 
 from warren.core.tasks import devices
 from warren.core.tasks.devices import Identity, Inventory
-from warren.drivers.ports import Runtime
+from warren.drivers.runtime.protocols import Runtime
 from warren.files import write_atomic
 from warren.model.cdi import CdiDevice, CdiSpecs, ContainerEdits
 from warren.model.devices import NodeDevices

@@ -16,7 +16,8 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 from warren.core.tasks.lifecycle import TaskProgress
-from warren.drivers.ports import ExecOutput, ImageStore, Prober, Runtime
+from warren.drivers.checks.protocols import Prober
+from warren.drivers.runtime.protocols import ExecOutput, ImageStore, Runtime
 from warren.model import containers
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import FailedPrecondition, NotFound
@@ -26,7 +27,6 @@ from warren.model.tasks import Task
 from warren.retrying import RetryBackoff
 from warren.worker.conditions import Check, ignore
 from warren.worker.logs import task_logs
-from warren.worker.network.proxies import ProxyController
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.identities import IdentityStore
@@ -34,6 +34,7 @@ from warren.worker.tasks.image_volumes import FILE_NAME, ImageVolumeSaver
 from warren.worker.tasks.images import MAX_CONCURRENT_PULLS, ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.observer import Observer
+from warren.worker.tasks.proxies import ProxyController
 from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.runner import DnsSettings, RunnerContext, ServicePorts, TaskRunner

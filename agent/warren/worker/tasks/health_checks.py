@@ -12,7 +12,8 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from warren.core.tasks import health, lifecycle
-from warren.drivers.ports import Instance, Prober, ProbeResult
+from warren.drivers.checks.protocols import Prober, ProbeResult
+from warren.model.instances import Instance
 from warren.model.services import HealthCheck
 
 log = logging.getLogger(__name__)

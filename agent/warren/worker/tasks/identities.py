@@ -16,7 +16,9 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from warren.core.tasks import identities
-from warren.drivers.ports import Mount, Runtime, TaskFiles
+from warren.drivers.files.protocols import TaskFiles
+from warren.drivers.host.protocols import Mount
+from warren.drivers.runtime.protocols import Runtime
 from warren.model import containers, identity_ca, proxies
 from warren.model.assignments import ServiceTraffic
 from warren.model.backoff import Backoff
@@ -31,8 +33,8 @@ from warren.model.identity_ca import (
 )
 from warren.model.instances import Instance
 from warren.model.tasks import Task
+from warren.worker import certificates
 from warren.worker.notify import LatestValue, Notifier
-from warren.worker.session import certificates
 
 log = logging.getLogger(__name__)
 

@@ -14,7 +14,8 @@ from functools import partial
 from weakref import WeakValueDictionary
 
 from warren.core.tasks import image_space
-from warren.drivers.ports import ContentStore, ImagePeers
+from warren.drivers.images.protocols import ImagePeers
+from warren.drivers.runtime.protocols import ContentStore
 from warren.model import image_trees
 from warren.model.errors import DriverError, ImageUnavailable, InvalidInput, Unavailable
 from warren.model.image_trees import DOCUMENT_BYTES_MAX, ImageTree

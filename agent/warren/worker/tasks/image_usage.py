@@ -13,7 +13,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from warren.core.tasks.images import KnownImage
-from warren.drivers.ports import HostImage
+from warren.model.images import HostImage
 
 log = logging.getLogger(__name__)
 

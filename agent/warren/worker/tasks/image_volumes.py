@@ -16,9 +16,9 @@ from pathlib import Path
 
 from warren.api import convert, warren_pb2
 from warren.core.tasks.lifecycle import DEFAULT_GRACE
-from warren.drivers import directory_moves
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.ports import Runtime
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.runtime.protocols import Runtime
+from warren.drivers.volumes import directory_moves
 from warren.files import write_atomic
 from warren.model import containers, image_volumes
 from warren.model.errors import DriverError

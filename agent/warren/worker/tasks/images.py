@@ -14,10 +14,11 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 
-from warren.drivers.ports import HostImage, ImageStore, Runtime
+from warren.drivers.runtime.protocols import ImageStore, Runtime
 from warren.model import containers
 from warren.model.errors import CredentialsRefused, ImageUnavailable, WarrenError
 from warren.model.image_names import full_name
+from warren.model.images import HostImage
 from warren.model.pushed_images import ImageSource
 from warren.model.services import PullPolicy, RegistryAuth, TaskTemplate
 from warren.model.tasks import Task

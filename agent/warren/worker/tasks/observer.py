@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from warren.drivers.ports import Runtime
+from warren.drivers.runtime.protocols import Runtime
 from warren.model.backoff import Backoff
 from warren.model.errors import Unsupported, WarrenError
 from warren.model.instances import Instance

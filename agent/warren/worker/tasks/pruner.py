@@ -14,11 +14,12 @@ from datetime import datetime, timedelta
 
 from warren.core.tasks import images as image_policy
 from warren.core.tasks.images import ImageReferences, KnownImage
-from warren.drivers.ports import DiskSpace, ImageStore
+from warren.drivers.runtime.protocols import ImageStore
 from warren.model import containers
 from warren.model.errors import WarrenError
 from warren.model.image_names import full_name
 from warren.model.image_trees import HeldImage
+from warren.model.images import DiskSpace
 from warren.model.nodes import ImagePruning
 from warren.model.tasks import Task
 from warren.model.views import NodeImage, NodeImages

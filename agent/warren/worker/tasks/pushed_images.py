@@ -12,8 +12,9 @@ from contextlib import suppress
 from datetime import timedelta
 from typing import assert_never
 
-from warren.drivers.ports import ContentStore, ImagePeers
+from warren.drivers.images.protocols import ImagePeers
 from warren.drivers.runtime import image_platforms
+from warren.drivers.runtime.protocols import ContentStore
 from warren.model.assignments import Assignment
 from warren.model.errors import DriverError, ImageUnavailable, InvalidInput, WarrenError
 from warren.model.image_trees import HeldImage, ImageTree

@@ -18,7 +18,9 @@ from typing import assert_never
 
 from warren.core.tasks import identities, lifecycle, proxy_sidecar, sidecars
 from warren.core.traffic import dns
-from warren.drivers.ports import Mount, Prober, Runtime, StartRequest
+from warren.drivers.checks.protocols import Prober
+from warren.drivers.host.protocols import Mount
+from warren.drivers.runtime.protocols import Runtime, StartRequest
 from warren.model import containers, hardening, image_volumes, placeholders, proxies
 from warren.model.backoff import Backoff
 from warren.model.checks import HealthCheck
@@ -29,8 +31,6 @@ from warren.model.services import Port, Protocol
 from warren.model.tasks import DesiredState, Task
 from warren.retrying import RetryBackoff
 from warren.worker.logs import task_logs
-from warren.worker.network.proxies import ProxyController
-from warren.worker.network.proxy_loop import ProxyOwner
 from warren.worker.tasks.admission import Admission
 from warren.worker.tasks.devices import DeviceManager
 from warren.worker.tasks.health_checks import HealthCheckLoop, ProbeTarget
@@ -39,6 +39,8 @@ from warren.worker.tasks.image_volumes import ImageVolumeSaver
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.local_store import ProgressFile
 from warren.worker.tasks.observer import Observer
+from warren.worker.tasks.proxies import ProxyController
+from warren.worker.tasks.proxy_loop import ProxyOwner
 from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.start_limiter import StartLimiter
 from warren.worker.tasks.task_files import TaskFileStore

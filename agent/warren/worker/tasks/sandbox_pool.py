@@ -7,7 +7,7 @@ which is a part of its `runtime` condition.
 import asyncio
 from ipaddress import IPv4Network
 
-from warren.drivers.ports import SandboxReserve
+from warren.drivers.runtime.protocols import SandboxReserve
 from warren.model.assignments import Assignment
 from warren.worker.conditions import Check, ignore
 from warren.worker.sync_loop import SyncLoop

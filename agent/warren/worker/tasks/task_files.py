@@ -11,11 +11,12 @@ import logging
 from collections.abc import Callable, Iterable, Mapping
 
 from warren.api import convert, warren_pb2
-from warren.core import secret_variables
 from warren.core.specs import file_references, placeholders, security_specs
 from warren.core.specs.placeholders import NodeFacts
+from warren.core.tasks import secret_variables
 from warren.core.tasks.lifecycle import Event
-from warren.drivers.ports import Mount, PlacedFile, TaskFiles
+from warren.drivers.files.protocols import PlacedFile, TaskFiles
+from warren.drivers.host.protocols import Mount
 from warren.model import registries
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.secrets import ConfigReference, FileKey, FileKind, Reference, TaskFile

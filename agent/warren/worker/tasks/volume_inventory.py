@@ -14,10 +14,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Protocol, runtime_checkable
 
-from warren.core import volume_data
-from warren.drivers import volume_records
-from warren.drivers.moving import places
-from warren.drivers.volume_records import Evidence, VolumeRecords
+from warren.core.volumes import volume_data
+from warren.drivers.volumes import volume_records
+from warren.drivers.volumes.moving import places
+from warren.drivers.volumes.volume_records import Evidence, VolumeRecords
 from warren.model.tasks import Task
 from warren.model.volumes import LOCAL, DataState, Volume, VolumeReport
 

@@ -18,10 +18,10 @@ from typing import assert_never
 
 from warren.bootstrap import volume_places
 from warren.config import Config
-from warren.drivers import volume_fills
-from warren.drivers.host_errors import as_driver_error
-from warren.drivers.moving import places
-from warren.drivers.moving.processes import TransferProcess, TransferRequest
+from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.volumes import volume_fills
+from warren.drivers.volumes.moving import places
+from warren.drivers.volumes.moving.processes import TransferProcess, TransferRequest
 from warren.model.errors import FailedPrecondition
 from warren.model.volume_moves import TransferAction, TransferOrder, TransferStage, TransferStatus
 from warren.model.volumes import Volume

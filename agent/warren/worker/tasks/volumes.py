@@ -24,8 +24,10 @@ from pathlib import Path
 from typing import TypeVar
 
 from warren.core.placement import volume_filters
-from warren.drivers import threads, volume_files, volume_records
-from warren.drivers.ports import Mount, MountDrivers, VolumeDriver
+from warren.drivers.host import threads
+from warren.drivers.host.protocols import Mount
+from warren.drivers.volumes import volume_files, volume_records
+from warren.drivers.volumes.protocols import MountDrivers, VolumeDriver
 from warren.files import write_atomic
 from warren.model import containers
 from warren.model.errors import DriverError, FailedPrecondition, WarrenError

@@ -23,10 +23,11 @@ try:
         importlib.import_module("grpc")
 
     from warren import files
-    from warren.client import connect, renewal, reports
+    from warren.client import connect, renewal
     from warren.client.bookmarks import START, Bookmark
     from warren.model.errors import DeadlineExceeded, InvalidInput, Unavailable
     from warren.model.events import Event
+    from warren.reports import change_reports
 except ImportError as error:
     raise ImportError(
         f"warren.core.events requires this collection's warren-cluster Python package ({error}): "
@@ -110,7 +111,7 @@ async def main(queue: asyncio.Queue[dict[str, Any]], args: Mapping[str, Any]) ->
     reader = EventReader(args)
     while True:
         for event in await asyncio.to_thread(reader.poll):
-            await queue.put(inert(reports.event(event)))
+            await queue.put(inert(change_reports.event(event)))
             reader.advance(event)
         await asyncio.sleep(POLL_INTERVAL)
 

@@ -3,7 +3,7 @@
 import shlex
 from concurrent.futures import ThreadPoolExecutor
 
-from warren.client import volume_moves
+from warren.client.readiness import volume_moves
 
 from tests.harness.shared import on_host
 from tests.hosts.support.volume_moves import assert_counts_on, counting, fill, volume_of

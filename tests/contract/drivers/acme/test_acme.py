@@ -5,11 +5,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.api import certificates
 from warren.core.certificates import pem
-from warren.drivers.acme import Acme
-from warren.drivers.ports import AcmeClient
+from warren.drivers.acme.client import Acme
+from warren.drivers.acme.protocols import AcmeClient
 from warren.model.errors import DriverError
+from warren.pki import certificates
 from warren.testing.fake_acme import FakeAcmeClient
 
 from tests.contract.support import acme_servers, namespaces

@@ -12,15 +12,15 @@ from email.utils import format_datetime
 from pathlib import Path
 
 import pytest
-from warren.api import certificates
 from warren.core.certificates import pem
-from warren.drivers import acme
-from warren.drivers.acme import Acme
+from warren.drivers.acme import client
+from warren.drivers.acme.client import Acme
 from warren.manager.leader.issuer import ACCOUNT_SECRET, CertificateIssuer
 from warren.manager.workers.liveness import NodeLiveness
 from warren.model.certificates import AcmeSettings, CertificateState
 from warren.model.errors import AuthorityUnavailable, DriverError
 from warren.model.routes import Route
+from warren.pki import certificates
 
 from tests.contract.support import acme_proxy, acme_servers
 from tests.contract.support.acme_proxy import AcmeProxy, Exchange
@@ -44,7 +44,7 @@ def front(server: AcmeServer, tmp_path: Path) -> Iterator[AcmeProxy]:
 
 @pytest.fixture(autouse=True)
 def quick_polls(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(acme, "POLL_INTERVAL", 0.02)
+    monkeypatch.setattr(client, "POLL_INTERVAL", 0.02)
 
 
 @asynccontextmanager
@@ -156,7 +156,7 @@ async def test_a_slow_order_is_continued_later(
 
     async with ordering_at(front.settings) as it:
         with monkeypatch.context() as patch:
-            patch.setattr(acme, "ORDER_TIMEOUT", timedelta())
+            patch.setattr(client, "ORDER_TIMEOUT", timedelta())
             front.change = keep_processing
             assert [await step(it, server) for _ in range(2)] == [(ORDERED, 0), (FAILED, 0)]
 
@@ -181,7 +181,7 @@ async def test_the_error_of_a_challenge_is_reported_although_the_order_stays_pen
     with pytest.raises(DriverError) as invalid:
         await authority.complete(url, key)
     front.change = keep_pending
-    monkeypatch.setattr(acme, "ORDER_TIMEOUT", timedelta())
+    monkeypatch.setattr(client, "ORDER_TIMEOUT", timedelta())
 
     with pytest.raises(DriverError) as pending:
         await authority.complete(url, key)
@@ -199,7 +199,7 @@ async def test_an_order_that_expired_while_processing_is_given_up(
 
     authority = Acme(front.settings, certificates.new_key())
     front.change = expire
-    monkeypatch.setattr(acme, "ORDER_TIMEOUT", timedelta())
+    monkeypatch.setattr(client, "ORDER_TIMEOUT", timedelta())
 
     with pytest.raises(DriverError, match="expired") as failed:
         await authority.complete(await authority.order(HOST), certificates.new_key())
@@ -243,7 +243,7 @@ async def test_retry_after_paces_the_polling_of_an_order(
     url = await authority.order(HOST)
     front.change = lambda exchange: exchange.headers.update({"Retry-After": header})
 
-    _, pause = await authority._request(acme._Client.poll_order, url)
+    _, pause = await authority._request(client._Client.poll_order, url)
 
     assert pause == seconds
 

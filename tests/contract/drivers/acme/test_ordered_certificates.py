@@ -7,10 +7,10 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from warren.core.assignments import edge_tables
+from warren.core.assignments.edge_tables import EdgeTables
 from warren.core.certificates import orders, requirements
 from warren.core.edge import plan
-from warren.core.traffic import edge_tables
-from warren.core.traffic.edge_tables import EdgeTables
 from warren.manager.leader.issuer import CertificateIssuer
 from warren.manager.workers.liveness import NodeLiveness
 from warren.manager.workers.task_files import SecretDecryptor

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 from warren.core.edge import plan
-from warren.drivers import commands
 from warren.drivers.edge.haproxy import HAProxy
 from warren.drivers.edge.master import HAProxyProcesses
-from warren.drivers.ports import IngressReport
+from warren.drivers.edge.protocols import IngressReport
+from warren.drivers.host import commands
 from warren.model.assignments import PinnedSources
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.errors import DriverError

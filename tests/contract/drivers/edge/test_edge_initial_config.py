@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 import pytest
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
-from ansible_collections.warren.core.plugins.module_utils import runtimes
+from ansible_collections.warren.core.plugins.module_utils.host import runtimes
 from warren.drivers.edge.master import HAProxyProcesses
 from warren.worker.network import edge_secrets
 from warren.worker.session.assignment_store import AssignmentStore

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.ports import HeldPort
+from warren.model.nodes import HeldPort
 from warren.model.services import Affinity, PortMode, Protocol
 from warren.testing.fake_balancer import FakeBalancer
 

@@ -13,7 +13,7 @@ import pytest
 from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.balancer.selftest import LAYOUTS
 from warren.drivers.border import peers
-from warren.drivers.border.protocol import Border
+from warren.drivers.border.protocols import Border
 from warren.drivers.wireguard.peers import PeerChange
 from warren.model.assignments import Endpoint, ImportedTraffic, ServiceTraffic
 from warren.model.catalogs import ExportedPort

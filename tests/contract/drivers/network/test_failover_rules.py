@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.guard import NftablesGuard
-from warren.drivers.ports import GuardConfig
+from warren.drivers.firewall.guard import NftablesGuard
+from warren.drivers.firewall.protocols import GuardConfig
 from warren.model.assignments import Endpoint, ImportedTraffic, ServiceTraffic
 from warren.model.callers import Callers, LinkCallers
 from warren.model.catalogs import ExportedPort

@@ -10,8 +10,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from warren.drivers.dns.protocols import ResolverConfig
 from warren.drivers.dns.unbound import Unbound
-from warren.drivers.ports import ResolverConfig
 from warren.model.assignments import ServiceTraffic
 
 from tests.contract.drivers.network.test_resolver import (

@@ -4,11 +4,11 @@ from collections.abc import AsyncIterator
 from dataclasses import replace
 
 import pytest
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.traffic import network_policy
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.guard import NftablesGuard
-from warren.drivers.ports import Guard, GuardConfig
+from warren.drivers.firewall.guard import NftablesGuard
+from warren.drivers.firewall.protocols import Guard, GuardConfig
 from warren.model.callers import Callers
 from warren.model.proxies import INBOUND_PORT
 from warren.model.services import Port, PortMode, Protocol

@@ -10,10 +10,10 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
-from warren.api import certificates
-from warren.drivers.image_peers import PORT, MeshImagePeers
-from warren.drivers.ports import ImagePeers
+from warren.drivers.images.image_peers import PORT, MeshImagePeers
+from warren.drivers.images.protocols import ImagePeers
 from warren.model.errors import DriverError, ImageUnavailable, Unavailable
+from warren.pki import certificates
 from warren.testing.fake_content import FakeContent, FakePeers
 
 from tests.contract.support import namespaces

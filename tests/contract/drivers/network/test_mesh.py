@@ -13,8 +13,8 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import Mesh, PeerStatus
 from warren.drivers.wireguard.interface import WireGuard
+from warren.drivers.wireguard.protocols import Mesh, PeerStatus
 from warren.drivers.wireguard.userspace import UserspaceDevice
 from warren.model.errors import DriverError, PartlyApplied
 from warren.model.nodes import NodeMesh

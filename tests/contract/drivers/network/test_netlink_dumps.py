@@ -4,9 +4,9 @@ from collections.abc import Iterator
 from unittest import mock
 
 import pytest
-from warren.drivers import netlink, netlink_dumps
-from warren.drivers.netlink import InterfaceConfig, NetlinkClient, RouteConfig
-from warren.drivers.netlink_dumps import Address, Link, Route
+from warren.drivers.host import netlink, netlink_dumps
+from warren.drivers.host.netlink import InterfaceConfig, NetlinkClient, RouteConfig
+from warren.drivers.host.netlink_dumps import Address, Link, Route
 from warren.model.errors import DriverError
 
 from tests.contract.support import namespaces

@@ -6,9 +6,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.drivers import transient_units
 from warren.drivers.balancer import selftest
 from warren.drivers.balancer.nftables import Nftables
+from warren.drivers.host import transient_units
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import DriverError
 from warren.model.services import Affinity, PortMode

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 from warren.drivers.balancer import forward_filters
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.guard import NftablesGuard
-from warren.drivers.protection import TABLE, NftablesNodeFirewall
+from warren.drivers.firewall.guard import NftablesGuard
+from warren.drivers.firewall.protection import TABLE, NftablesNodeFirewall
 from warren.model.protection import DEFAULT_NETWORKS, ProtectionRules, merged_networks
 
 from tests.contract.support import namespaces

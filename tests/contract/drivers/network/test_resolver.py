@@ -16,10 +16,11 @@ from typing import Any
 import pytest
 from warren.core.traffic.dns import RecordCache
 from warren.drivers.dns import unbound as driver
+from warren.drivers.dns.protocols import Resolver, ResolverConfig
 from warren.drivers.dns.unbound import Unbound
-from warren.drivers.ports import Resolver, ResolverConfig, StartRequest
 from warren.drivers.runtime import cri_requests
 from warren.drivers.runtime.cri_requests import HostFacts
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model.assignments import Endpoint, ServiceTraffic, SlotHolder
 from warren.model.errors import DriverError
 from warren.model.services import Port

@@ -9,9 +9,9 @@ import pytest
 from ansible_collections.warren.core.plugins.modules import warren_etcd_info
 from warren.core.traffic import port_lists
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.moving import wire
-from warren.drivers.ports import HeldPort
+from warren.drivers.volumes.moving import wire
 from warren.model.assignments import ServiceTraffic
+from warren.model.nodes import HeldPort
 from warren.model.reserved_ports import ETCD, ReservedPort
 from warren.model.services import Affinity, Port, PortMode, Protocol
 from warren.testing.builders import a_service as a_stored_service

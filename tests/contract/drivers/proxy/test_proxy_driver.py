@@ -1,7 +1,7 @@
 """Tests that the fake and the real driver keep the same contract."""
 
 import pytest
-from warren.drivers.ports import Proxies
+from warren.drivers.proxy.protocols import Proxies
 from warren.model.errors import ProxyUnreachable
 from warren.testing.fake_proxies import FakeProxies
 

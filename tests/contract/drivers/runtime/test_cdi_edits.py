@@ -4,8 +4,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import Runtime
 from warren.drivers.runtime.containerd import Containerd
+from warren.drivers.runtime.protocols import Runtime
 from warren.model.cdi import ContainerEdits, DeviceMount, DeviceNode, Hook
 
 from tests.contract.drivers.runtime.test_security import words

@@ -10,12 +10,14 @@ from signal import SIGINT
 
 import pytest
 from warren.copying import packing, roots, unpacking
-from warren.drivers import volume_fills
-from warren.drivers.ports import CommandRequest, Commands, Instance, Mount, RunningCommand
+from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime.containerd import Containerd
 from warren.drivers.runtime.containerd_commands import ContainerdCommand, ContainerdCommands
+from warren.drivers.runtime.protocols import CommandRequest, Commands, RunningCommand
+from warren.drivers.volumes import volume_fills
 from warren.model.copies import CopyOrder
 from warren.model.errors import DriverError, FailedPrecondition, InvalidInput
+from warren.model.instances import Instance
 from warren.model.services import ResourceLimits, Resources
 from warren.model.units import Bytes
 from warren.testing.fake_commands import FakeCommands

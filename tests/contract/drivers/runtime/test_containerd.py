@@ -8,10 +8,12 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import ExecOutput, Instance, InstanceState, Mount
+from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime import network_cache
 from warren.drivers.runtime.containerd import Containerd
+from warren.drivers.runtime.protocols import ExecOutput
 from warren.model.errors import DriverError, RuntimeUnavailable
+from warren.model.instances import Instance, InstanceState
 from warren.model.services import Bytes, ResourceLimits, ResourceReservations, Resources
 
 from tests.contract.conftest import CLUSTER

@@ -9,11 +9,12 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import ContentStore, HostImage, ImageStore, Runtime
 from warren.drivers.runtime.content_store import ContainerdContent
 from warren.drivers.runtime.cri_images import CriImages
+from warren.drivers.runtime.protocols import ContentStore, ImageStore, Runtime
 from warren.model.errors import DriverError, InvalidInput, NotFound
 from warren.model.image_trees import ImageTree
+from warren.model.images import HostImage
 from warren.model.services import PullPolicy
 from warren.testing.fake_content import FakeContent
 from warren.testing.fake_images import FakeImages

@@ -9,8 +9,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import Runtime
 from warren.drivers.runtime.containerd import Containerd
+from warren.drivers.runtime.protocols import Runtime
 from warren.model.errors import DriverError
 from warren.model.security import Device, Security
 from warren.model.services import NetworkMode

@@ -8,8 +8,8 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
+from warren.drivers.files.task_files import HostTaskFiles
 from warren.drivers.runtime.containerd import Containerd
-from warren.drivers.task_files import HostTaskFiles
 from warren.model.identities import DIRECTORY, IdentitySettings, key_access
 
 from tests.contract.support.identities import a_stored_identity

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import HostImage, ImageStore, Runtime
 from warren.drivers.runtime.containerd import Containerd
 from warren.drivers.runtime.cri_images import CriImages
+from warren.drivers.runtime.protocols import ImageStore, Runtime
 from warren.model.errors import ImageUnavailable
 from warren.model.image_names import repository_of
-from warren.model.images import ImageFindings
+from warren.model.images import HostImage, ImageFindings
 from warren.model.services import PullPolicy
 from warren.testing.fake_images import FakeImages
 from warren.testing.fake_runtime import FakeRuntime, digest_of

@@ -10,9 +10,10 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import Instance, PlacedFile
+from warren.drivers.files.protocols import PlacedFile
+from warren.drivers.files.task_files import HostTaskFiles
 from warren.drivers.runtime.containerd import Containerd
-from warren.drivers.task_files import HostTaskFiles
+from warren.model.instances import Instance
 
 from tests.contract.support.start_requests import a_start_request
 

@@ -16,9 +16,9 @@ import pytest
 from ansible_collections.warren.core.plugins.filter.registry_files import DIRECTORY, registry_files
 from warren.api import convert, warren_pb2
 from warren.core.specs.placeholders import NodeFacts
+from warren.drivers.files.task_files import HostTaskFiles
 from warren.drivers.runtime.containerd import Containerd
 from warren.drivers.runtime.cri_images import CriImages
-from warren.drivers.task_files import HostTaskFiles
 from warren.model.errors import CredentialsRefused, ImageUnavailable
 from warren.model.registries import credentials
 from warren.model.secrets import FileKey, FileKind, TaskFile

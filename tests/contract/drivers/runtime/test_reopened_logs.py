@@ -4,7 +4,7 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import Runtime
+from warren.drivers.runtime.protocols import Runtime
 from warren.model.errors import DriverError
 from warren.model.services import PullPolicy
 

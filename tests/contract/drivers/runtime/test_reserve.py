@@ -7,9 +7,9 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import InstanceState
 from warren.drivers.runtime.containerd import Containerd
 from warren.model.errors import DriverError
+from warren.model.instances import InstanceState
 from warren.model.security import Security
 from warren.model.services import ResourceLimits, Resources
 from warren.testing.fake_reserve import FakeReserve

@@ -5,8 +5,9 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import ExecOutput, Instance, InstanceState, Runtime, StartRequest
+from warren.drivers.runtime.protocols import ExecOutput, Runtime, StartRequest
 from warren.model.errors import DeadlineExceeded, DriverError, ImageUnavailable
+from warren.model.instances import Instance, InstanceState
 from warren.model.services import PullPolicy
 from warren.testing.fake_runtime import FakeRuntime
 

@@ -6,11 +6,11 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import InstanceState
 from warren.drivers.runtime import sandbox_check
 from warren.drivers.runtime.cni import CniNetwork
 from warren.drivers.runtime.containerd import Containerd
 from warren.model.errors import DriverError
+from warren.model.instances import InstanceState
 from warren.model.security import Security
 
 from tests.contract.drivers.runtime.test_reserve import a_worker, fill, of_reserve

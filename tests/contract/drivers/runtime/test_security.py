@@ -6,10 +6,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.drivers.ports import Instance, Runtime
 from warren.drivers.runtime.containerd import Containerd
+from warren.drivers.runtime.protocols import Runtime
 from warren.model import hardening
 from warren.model.errors import DriverError
+from warren.model.instances import Instance
 from warren.model.security import Capabilities, Device, Security
 from warren.model.services import TaskTemplate
 

@@ -5,9 +5,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.drivers import commands
-from warren.drivers.host_mounts import SystemMounts
-from warren.drivers.ports import MountDrivers
+from warren.drivers.host import commands
+from warren.drivers.host.host_mounts import SystemMounts
+from warren.drivers.volumes.protocols import MountDrivers
 from warren.model.services import MountSpec
 from warren.model.units import Bytes
 from warren.model.volumes import MountKind

@@ -5,10 +5,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.drivers.ports import Instance, InstanceState, Runtime, StartRequest
 from warren.drivers.runtime.containerd import Containerd
+from warren.drivers.runtime.protocols import Runtime, StartRequest
 from warren.model import containers
 from warren.model.errors import DriverError, RuntimeUnavailable
+from warren.model.instances import Instance, InstanceState
 from warren.model.resources import ResourceLimits, Resources
 from warren.model.security import Security
 from warren.model.sidecars import Sidecar

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from warren.core.tasks.lifecycle import normalize_exec_error
-from warren.drivers.ports import Mount
+from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime.containerd import Containerd
 from warren.model.errors import DriverError
 from warren.worker.logs.task_logs import last_line

@@ -4,8 +4,8 @@ import json
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import TaskNetwork
 from warren.drivers.runtime.cni import CniNetwork
+from warren.drivers.runtime.protocols import TaskNetwork
 from warren.model.errors import DriverError, RuntimeUnavailable
 from warren.testing.fake_network import FakeTaskNetwork
 

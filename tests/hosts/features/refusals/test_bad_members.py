@@ -5,12 +5,13 @@ from pathlib import Path
 
 import grpc
 import pytest
-from warren.api import certificates, channels, convert, warren_pb2, warren_pb2_grpc
+from warren.api import channels, convert, warren_pb2, warren_pb2_grpc
 from warren.bootstrap.join import join
 from warren.client.client import Client, connect
 from warren.config import Config
 from warren.model.errors import WarrenError
 from warren.model.nodes import NodeRole, NodeSpec
+from warren.pki import certificates
 
 from tests.harness.shared import CLUSTER
 from tests.harness.waiting import wait_until

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 import pytest
-from warren.client import node_readiness
 from warren.client.client import Client
+from warren.client.readiness import node_readiness
 from warren.client.waits import wait_service, wait_service_gone
 from warren.model.conditions import ConditionState
 from warren.model.errors import WaitFailed

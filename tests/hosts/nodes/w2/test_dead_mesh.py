@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 import pytest
-from warren.client import node_readiness
+from warren.client.readiness import node_readiness
 
 from tests.harness.shared import on_host, warren
 from tests.harness.waiting import wait_until

@@ -7,12 +7,12 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers import transient_units
 from warren.drivers.balancer import selftest
-from warren.drivers.host_mounts import SystemMounts
-from warren.drivers.ports import Mount
+from warren.drivers.host import transient_units
+from warren.drivers.host.host_mounts import SystemMounts
+from warren.drivers.host.protocols import Mount
+from warren.drivers.host.transient_units import Program
 from warren.drivers.runtime.image_files import VolumePopulator
-from warren.drivers.transient_units import Program
 from warren.model.errors import DriverError
 
 from tests.unit.drivers.runtime.test_image_files import Channel

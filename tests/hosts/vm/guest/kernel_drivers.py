@@ -11,8 +11,8 @@ from dataclasses import replace
 import pytest
 from warren.drivers.balancer import selftest
 from warren.drivers.balancer.nftables import Nftables
-from warren.drivers.guard import NftablesGuard
-from warren.drivers.ports import GuardConfig
+from warren.drivers.firewall.guard import NftablesGuard
+from warren.drivers.firewall.protocols import GuardConfig
 from warren.drivers.wireguard.interface import WireGuard
 from warren.drivers.wireguard.kernel import KernelDevice
 from warren.drivers.wireguard.peers import PeerChange

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from warren.api import certificates
+from warren.pki import certificates
 
 from tests.unit.cli.command import Run
 

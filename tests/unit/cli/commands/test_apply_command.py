@@ -153,7 +153,7 @@ def test_older_managers_store_an_override_with_the_rest_of_update(warren, manage
 def test_an_apply_that_is_slower_than_the_first_attempt_reports_what_it_created(
     warren, tmp_path, monkeypatch
 ):
-    monkeypatch.setattr("warren.client.attempts.FIRST_ATTEMPT_TIMEOUT", 0.01)
+    monkeypatch.setattr("warren.client.calls.attempts.FIRST_ATTEMPT_TIMEOUT", 0.01)
     file = tmp_path / "many.yml"
     file.write_text(json.dumps({"configs": {f"k{n}": {"content": "x"} for n in range(300)}}))
 

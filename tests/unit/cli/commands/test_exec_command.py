@@ -12,8 +12,8 @@ from typing import Any
 import grpc
 import pytest
 from warren.api import warren_pb2
-from warren.client.stub import ControlStub
-from warren.drivers.ports import ExecOutput
+from warren.client.calls.stub import ControlStub
+from warren.drivers.runtime.protocols import ExecOutput
 from warren.testing.builders import a_spec
 
 from tests.harness.in_memory.manager import InMemoryManager

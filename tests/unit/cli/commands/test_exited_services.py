@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 from warren.client import waits
 from warren.compose import deploy
-from warren.core import restarts
 from warren.core.problems import services as problems
 from warren.core.problems.problem import Severity
+from warren.core.services import restarts
 from warren.manager.metrics import service_metrics
 from warren.model.services import Port, RestartCondition, RestartPolicy, ServiceSpec
 from warren.model.tasks import TaskState

@@ -5,10 +5,10 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from warren.api import certificates
 from warren.cli.commands.identity import NO_CA
 from warren.model.pem import certificates_in
 from warren.model.proxies import ProxySettings
+from warren.pki import certificates
 from warren.testing.builders import a_spec
 
 from tests.harness.in_memory.manager import InMemoryManager

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 import yaml
-from warren.core import left_volumes
+from warren.core.volumes import left_volumes
 from warren.model import manifest
 from warren.model.volumes import DataState, Volume, VolumeSpec
 from warren.testing.builders import at

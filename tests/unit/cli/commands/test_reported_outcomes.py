@@ -7,8 +7,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.client import Client, connect, rotations, route_waits
-from warren.core import views
+from warren.client import Client, connect, rotations
+from warren.client.readiness import route_waits
+from warren.core.views import object_views
 from warren.manager import metrics
 from warren.model.errors import WaitFailed
 from warren.model.services import Port, RestartCondition, RestartPolicy, ServiceSpec
@@ -113,7 +114,7 @@ def test_a_task_on_a_silent_node_is_not_counted_as_running(manager: InMemoryMana
     silent = replace(node, status=replace(node.status, silent_since=now))
     state = replace(state.fork(), nodes=maps.updated(state.nodes, {node.id: silent}))
 
-    status = views.service_view(state, "web", now).status
+    status = object_views.service_view(state, "web", now).status
 
     assert (status.running, status.up_to_date, status.converged, status.reason) == (
         0, 0, False, "0 of 1 tasks are running; web.1 is on m1, which sends no heartbeats"
@@ -139,4 +140,4 @@ def test_no_count_includes_the_tasks_of_a_silent_node(manager: InMemoryManager) 
 
     (running,) = (m for m in metrics.service_metrics(state) if m.name.endswith("tasks_running"))
 
-    assert (running.samples[0].value, views._count_running(state)) == (2, 2)
+    assert (running.samples[0].value, object_views._count_running(state)) == (2, 2)

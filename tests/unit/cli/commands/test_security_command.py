@@ -9,7 +9,6 @@ from pathlib import Path
 import grpc
 import pytest
 import yaml
-from warren.api import certificates
 from warren.client import Client
 from warren.client.connection import Connection, Credentials
 from warren.core.security.checks import Finding, NotRun
@@ -17,6 +16,7 @@ from warren.model.errors import Unavailable
 from warren.model.nodes import NodeDescription
 from warren.model.views import ClusterView
 from warren.model.volumes import MountKind, MountSpec
+from warren.pki import certificates
 from warren.security import api_probe
 from warren.testing.builders import a_spec
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 import yaml
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.model import manifest
 from warren.model.identities import IdentitySettings
 from warren.model.proxies import AppProtocol, MtlsMode, ProxySettings, TrafficPolicy

@@ -48,7 +48,7 @@ def test_the_client_waits_for_the_window_before_it_tries_again(
     warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     deploy_pairs(manager)
-    monkeypatch.setattr("warren.client.attempts.FIRST_ATTEMPT_TIMEOUT", 0.0)
+    monkeypatch.setattr("warren.client.calls.attempts.FIRST_ATTEMPT_TIMEOUT", 0.0)
 
     ran = warren("service", "traffic")
 

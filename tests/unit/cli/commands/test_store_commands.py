@@ -3,9 +3,10 @@
 import json
 from dataclasses import replace
 
-from warren.client import redaction, reports
+from warren.client import redaction
 from warren.model.errors import FailedPrecondition
 from warren.model.stores import EtcdEndpointView, StoreView
+from warren.reports import cluster_reports
 
 from tests.harness.in_memory.engines import ETCD
 from tests.harness.in_memory.manager import InMemoryManager
@@ -97,6 +98,8 @@ def test_cluster_info_on_etcd_warns_and_does_not_mention_raft(
 
 def test_a_support_bundle_hides_nothing_of_the_status() -> None:
     etcd = replace(ETCD, alarms=("NOSPACE",))
-    report = reports.store(StoreView(manager="m1", error="full", warnings=("slow",), etcd=etcd))
+    report = cluster_reports.store(
+        StoreView(manager="m1", error="full", warnings=("slow",), etcd=etcd)
+    )
 
     assert redaction.without_secrets({"store": report}, set()) == {"store": report}

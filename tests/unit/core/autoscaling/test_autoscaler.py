@@ -6,10 +6,10 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.core import events, views
 from warren.core.autoscaling import autoscaler
 from warren.core.autoscaling.autoscaler import Tracking
 from warren.core.autoscaling.loads import Readings
+from warren.core.views import events, object_views
 from warren.model.autoscaling import AutoscalePolicy, AutoscaleStatus, PrometheusTarget, QueryResult
 from warren.model.services import Service
 from warren.state.apply import apply
@@ -130,7 +130,7 @@ def test_a_missing_metric_holds_the_count_and_is_reported_once() -> None:
 
     held = leader.run(None, 600)
     message = leader.status.message
-    status = views.service_status(a_state(), leader.service, ())
+    status = object_views.service_status(a_state(), leader.service, ())
     resumed = leader.run(10, 70)
 
     assert (held, message, resumed) == ([], "holding: prometheus: refused", [(710, 1)])

@@ -4,11 +4,11 @@ from dataclasses import replace
 from datetime import timedelta
 
 import pytest
-from warren.api import identity_certificates
 from warren.core.cluster import identity_rotation
 from warren.model.identities import IdentitySettings
 from warren.model.identity_ca import IdentityCa, IdentityCaPhase, IdentityReport
 from warren.model.tasks import Task, TaskState
+from warren.pki import identity_certificates
 from warren.state import versions
 from warren.state.apply import cluster
 from warren.state.cluster import ClusterState

@@ -2,11 +2,11 @@
 
 from datetime import timedelta
 
-from warren.api import certificates, identity_certificates
 from warren.core.cluster import identity_rotation, identity_views
 from warren.manager import identity_metrics
 from warren.model.identity_ca import IdentityReport, ServedIdentity
 from warren.model.tasks import TaskState
+from warren.pki import certificates, identity_certificates
 from warren.state.apply import cluster
 from warren.testing.builders import NOON, a_node, a_state, a_task, at
 

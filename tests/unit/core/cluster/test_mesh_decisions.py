@@ -5,8 +5,8 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
+from warren.core.base.decisions import Decision
 from warren.core.cluster import mesh
-from warren.core.decisions import Decision
 from warren.model.assignments import Peer
 from warren.model.clusters import ClusterSpec
 from warren.model.nodes import Node, NodeState

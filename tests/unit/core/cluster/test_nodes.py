@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from hypothesis import given
 from hypothesis import strategies as st
+from warren.core.base.decisions import Decision
 from warren.core.cluster import nodes
-from warren.core.decisions import Decision
 from warren.model.nodes import Node, NodeState, NodeStatus
 from warren.model.tasks import DesiredState, TaskState
 from warren.state.commands import SetNodeStatus, SetTaskStatus

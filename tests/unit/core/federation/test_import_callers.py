@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.federation import import_callers
 from warren.core.federation.import_callers import ImportIndex
 from warren.model.assignments import Assignment

@@ -3,10 +3,10 @@
 from dataclasses import replace
 
 import pytest
-from warren.core import routes
-from warren.core.federation import catalogs
+from warren.core.assignments import edge_tables
+from warren.core.catalogs import catalogs
 from warren.core.specs import route_specs
-from warren.core.traffic import edge_tables
+from warren.core.views import routes
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.routes import NamedRoute, Route, RouteTls, StoredRoute
 from warren.model.services import Port

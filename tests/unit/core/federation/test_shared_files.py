@@ -5,8 +5,8 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.core.federation import files
-from warren.core.federation.files import ImportPlan
+from warren.core.base import imported_files
+from warren.core.base.imported_files import ImportPlan
 from warren.model.catalogs import Catalog, ExportedFile
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.model.secrets import FileImport, FileKey, FileKind
@@ -34,14 +34,14 @@ def importing(**spec: Any) -> ClusterState:
 
 
 def decided(state: ClusterState, minutes: int) -> tuple[ClusterState, ImportPlan]:
-    plan = files.decide(state, NOON + minutes * MINUTE)
+    plan = imported_files.decide(state, NOON + minutes * MINUTE)
     for command in plan.commands:
         state, _ = apply(state, command)
     return state, plan
 
 
 def message(state: ClusterState) -> str:
-    view = files.view(state, state.secrets["db"])
+    view = imported_files.view(state, state.secrets["db"])
     assert view is not None
     return f"{view.state.value}: {view.message}"
 
@@ -52,10 +52,10 @@ def test_a_catalog_lists_only_what_is_exported_to_its_peer() -> None:
         configs=[a_config("db", export_to=("east",))],
     )
 
-    east, south = (files.exported_files(state, peer) for peer in ("east", "south"))
+    east, south = (imported_files.exported_files(state, peer) for peer in ("east", "south"))
 
     assert [(each.kind.value, each.name) for each in east] == [("config", "db"), ("secret", "db")]
-    assert (south, files.exported_files(state, "north")) == (east[1:], ())
+    assert (south, imported_files.exported_files(state, "north")) == (east[1:], ())
 
 
 def test_a_revision_survives_reencryption_but_not_a_reused_number() -> None:
@@ -63,7 +63,7 @@ def test_a_revision_survives_reencryption_but_not_a_reused_number() -> None:
 
     def revision(**version: Any) -> str:
         changed = replace(secret, versions=(replace(secret.newest, **version),))
-        return files.exported_files(a_state(secrets=[changed]), "east")[0].revision
+        return imported_files.exported_files(a_state(secrets=[changed]), "east")[0].revision
 
     assert revision(data=b"sealed again", nonce=b"m") == revision()
     assert len({revision(), revision(digest=b"x"), revision(created_at=NOON + MINUTE)}) == 3
@@ -74,28 +74,28 @@ def test_only_the_current_revision_is_served_and_only_to_an_active_listed_peer()
         a_state(secrets=[a_secret(numbers=(1, 2), export_to=("east", "paused", "removed"))]),
         peerings=[a_peering("east"), a_peering("south"), a_peering("paused", paused=True)],
     )
-    (file,) = files.exported_files(state, "east")
+    (file,) = imported_files.exported_files(state, "east")
 
-    assert files.exported_version(state, "east", file) == FileKey(
+    assert imported_files.exported_version(state, "east", file) == FileKey(
         kind=FileKind.SECRET, name="db", number=2
     )
     for peer in "south", "paused", "removed":
         with pytest.raises(NotFound, match="secret db is not exported to this cluster"):
-            files.exported_version(state, peer, file)
+            imported_files.exported_version(state, peer, file)
     with pytest.raises(NotFound):
-        files.exported_version(state, "east", replace(file, kind=FileKind.CONFIG))
+        imported_files.exported_version(state, "east", replace(file, kind=FileKind.CONFIG))
     with pytest.raises(FailedPrecondition, match="secret db has a newer version"):
-        files.exported_version(state, "east", a_file("older"))
+        imported_files.exported_version(state, "east", a_file("older"))
 
 
 def test_nothing_is_written_at_rest_or_for_a_local_secret_with_an_exported_name() -> None:
     for state in importing(delay=MINUTE), a_state(secrets=[a_secret()]):
-        assert files.decide(offering(state, "r1"), NOON) == ImportPlan()
+        assert imported_files.decide(offering(state, "r1"), NOON) == ImportPlan()
 
 
 @pytest.mark.parametrize("spec", [{}, {"delay": MINUTE, "numbers": ()}])
 def test_a_revision_without_a_delay_and_a_first_version_are_due_at_once(spec: Any) -> None:
-    plan = files.decide(offering(importing(**spec), "r2"), NOON)
+    plan = imported_files.decide(offering(importing(**spec), "r2"), NOON)
 
     assert plan == ImportPlan(due={"west": (a_file("r2"),)})
 
@@ -115,7 +115,7 @@ def test_a_newer_revision_replaces_the_pending_one_and_starts_the_delay_again() 
     state, _ = decided(offering(state, "good"), 9)
 
     assert decided(state, 18)[1] == ImportPlan(wake_at=NOON + 19 * MINUTE)
-    assert not files.still_due(state, "west", a_file("bad"), NOON + 30 * MINUTE)
+    assert not imported_files.still_due(state, "west", a_file("bad"), NOON + 30 * MINUTE)
     assert state.secrets["db"].imported == FileImport(
         revision="r1", pending="good", seen_at=NOON + 9 * MINUTE, outdated_since=NOON
     )
@@ -142,6 +142,6 @@ def test_a_file_is_not_called_up_to_date_with_a_peer_that_is_unreachable() -> No
 def test_a_paused_peering_stores_nothing() -> None:
     state = offering(importing(), "r2", paused=True)
 
-    assert files.decide(state, NOON) == ImportPlan()
-    assert not files.still_due(state, "west", a_file("r2"), NOON)
+    assert imported_files.decide(state, NOON) == ImportPlan()
+    assert not imported_files.still_due(state, "west", a_file("r2"), NOON)
     assert message(state) == "unavailable: the peering with west is paused"

@@ -5,9 +5,9 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.core import events
 from warren.core.jobs import cron, runs
 from warren.core.traffic import drain
+from warren.core.views import events
 from warren.model.jobs import RunState
 from warren.model.rollouts import RolloutState
 from warren.model.tasks import DesiredState

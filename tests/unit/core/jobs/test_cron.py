@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 import pytest
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.core.jobs import cron, schedules
 from warren.model.jobs import Calendar, Concurrency, SkippedRuns
 from warren.model.services import Service

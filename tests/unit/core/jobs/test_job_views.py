@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 import pytest
-from warren.core import events, views
 from warren.core.jobs import views as job_views
+from warren.core.views import events, object_views
 from warren.model.errors import NotFound
 from warren.model.events import EventKind
 from warren.model.jobs import Calendar, RunState, SkippedRuns
@@ -50,7 +50,7 @@ def test_a_run_that_is_not_retained_is_not_found() -> None:
 def test_a_job_is_converged_regardless_of_its_runs() -> None:
     state = a_state(nodes=[a_node()], services=[a_job(runs=[a_run()])], tasks=[a_run_task()])
 
-    status = views.service_view(state, "backup", at(9)).status
+    status = object_views.service_view(state, "backup", at(9)).status
 
     assert status == ServiceStatus(
         desired=0, running=1, up_to_date=1, failing=0, converged=True, converged_since=NOON

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 import pytest
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.core.jobs import history, runs
 from warren.core.reconcile import reconcile
 from warren.core.tasks import restart

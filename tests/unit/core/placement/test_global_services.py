@@ -4,10 +4,10 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from warren.core import views
 from warren.core.placement import scheduler
 from warren.core.plans import services
 from warren.core.reconcile import Reconciliation
+from warren.core.views import object_views
 from warren.model.errors import InvalidInput
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
 from warren.model.rollouts import (
@@ -149,7 +149,7 @@ class TestNodes:
 
         assert world.state.tasks["web-2-r1"].status.state is TaskState.LOST
         assert places(world.state) == {"web.w1": "running w1", "web.w3": "running w3"}
-        status = views.service_status(
+        status = object_views.service_status(
             world.state, world.state.services["web"], tuple(world.state.tasks.values())
         )
         assert (status.desired, status.running) == (2, 2)
@@ -160,13 +160,15 @@ class TestNodes:
         state = settled(made_available(state, "w2", Availability.PAUSE))
 
         assert places(state)["web.w2"] == "running w2"
-        status = views.service_status(state, state.services["web"], tuple(state.tasks.values()))
+        status = object_views.service_status(
+            state, state.services["web"], tuple(state.tasks.values())
+        )
         assert (status.desired, status.running, status.warnings) == (3, 3, ())
 
     def test_warns_if_no_node_is_eligible(self) -> None:
         web = a_global(placement=Placement(constraints=("node.labels.disk == ssd",)))
 
-        status = views.service_status(a_state(nodes=THREE, services=[web]), web, ())
+        status = object_views.service_status(a_state(nodes=THREE, services=[web]), web, ())
 
         assert status.warnings == (
             "the service has no tasks: no node meets node.labels.disk == ssd (3 of 3)",
@@ -211,7 +213,7 @@ class TestPlaces:
         assert places(state) == {"web.w1": "running w1", "web.w2": "pending"}
         (pending,) = (t for t in state.tasks.values() if t.status.state is TaskState.PENDING)
         assert pending.status.message == "w2 has less than 2 GiB of memory free"
-        status = views.service_status(state, web, tuple(state.tasks.values()))
+        status = object_views.service_status(state, web, tuple(state.tasks.values()))
         assert status.reason == (
             "1 of 2 tasks are running; web.w2 is pending: w2 has less than 2 GiB of memory free"
         )

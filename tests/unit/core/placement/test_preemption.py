@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 from hypothesis import given, settings
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.core.placement import scheduler
 from warren.core.reconcile import reconcile
 from warren.model.nodes import Node

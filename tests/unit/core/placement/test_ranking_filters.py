@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from warren.core import moves
 from warren.core.placement import rebalancing, volume_nodes
 from warren.core.plans import rollouts
 from warren.core.reconcile import reconcile
+from warren.core.services import moves
 from warren.model.nodes import Availability
 from warren.model.rankings import RankingSpec
 from warren.model.rollouts import RolloutState, UpdateOrder, UpdatePolicy

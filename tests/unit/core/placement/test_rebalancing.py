@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from warren.core import moves
 from warren.core.placement import rebalancing
+from warren.core.services import moves
 from warren.model.nodes import Availability, Node, NodeState, NodeStatus
 from warren.model.rollouts import UpdateOrder, UpdatePolicy
 from warren.model.security import Allowances

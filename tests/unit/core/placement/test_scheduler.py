@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.core.placement import scheduler
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
 from warren.model.services import (

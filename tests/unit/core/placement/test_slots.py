@@ -6,10 +6,10 @@ from datetime import timedelta
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from warren.core import orchestrator
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.core.placement import slots
 from warren.core.placement.slots import Slot
+from warren.core.services import orchestrator
 from warren.model.rollouts import RolloutState, Strategy, UpdateOrder, UpdatePolicy
 from warren.model.services import Service
 from warren.model.tasks import Task, TaskState

@@ -3,9 +3,9 @@
 from dataclasses import replace
 from typing import Any
 
-from warren.core import orchestrator
 from warren.core.placement import scheduler
 from warren.core.reconcile import reconcile
+from warren.core.services import orchestrator
 from warren.model import slot_templates
 from warren.model.nodes import Availability, Node, NodeState
 from warren.model.services import MountSpec, Placement, Service, template_of

@@ -6,7 +6,7 @@ from typing import Any, get_type_hints
 
 import pytest
 from hypothesis import given
-from warren.core import redaction
+from warren.core.base import redaction
 from warren.core.placement import preemption
 from warren.core.plans import services
 from warren.core.rollouts import starts

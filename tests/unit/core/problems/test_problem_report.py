@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.core import views
 from warren.core.problems import report
 from warren.core.problems.control_plane import ManagerFacts
+from warren.core.views import object_views
 from warren.model import cluster_warnings
 from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec
 from warren.model.autoscaling import AutoscalePolicy
@@ -60,7 +60,7 @@ ALERTS = Path(__file__).parents[4] / "extensions/monitoring/alerts.yml"
 
 def facts_of(state: ClusterState, reachable: str = "m1 m2 m3", **values: Any) -> ManagerFacts:
     ids = frozenset(reachable.split())
-    view = views.cluster_view(state, leader_id="m1", reachable=ids, term=1, warren="")
+    view = object_views.cluster_view(state, leader_id="m1", reachable=ids, term=1, warren="")
     return ManagerFacts(name="m1", cluster=view, **values)
 
 

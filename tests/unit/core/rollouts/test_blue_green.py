@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.rollouts import actions, contexts
 from warren.model.checks import HttpCheck
 from warren.model.rollouts import (

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.rollouts import actions, contexts
 from warren.core.traffic import shares
 from warren.drivers.balancer import plan as balancer_plan

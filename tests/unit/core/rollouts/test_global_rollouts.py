@@ -6,9 +6,9 @@ from datetime import timedelta
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from warren.core import views
 from warren.core.placement import filters
 from warren.core.plans import rollouts, services
+from warren.core.views import object_views
 from warren.model.nodes import Availability, NodeState
 from warren.model.rollouts import (
     CanaryStep,
@@ -205,7 +205,7 @@ class TestRolling:
             "w3": 2,
         }
         web = replace(state.services["web"], vip="10.92.0.1")
-        status = views.service_status(state, web, tuple(state.tasks.values()))
+        status = object_views.service_status(state, web, tuple(state.tasks.values()))
         assert (status.desired, status.converged) == (2, True)
         assert status.warnings == ("node w2 is paused: web.w2 stays at revision 1",)
         state = settled(made_available(state, "w2", Availability.ACTIVE))

@@ -4,7 +4,7 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.core.plans.rollouts import plan_rollout
 from warren.core.rollouts import prepull, rollout
 from warren.core.rollouts.prepull import PrepullStatus

@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.core.reconcile import reconcile
 from warren.core.rollouts import actions, contexts, views
 from warren.model.nodes import Node, NodeState

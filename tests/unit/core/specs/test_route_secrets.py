@@ -3,11 +3,11 @@
 from datetime import timedelta
 
 import pytest
-from warren.api import certificates
 from warren.core.certificates import pem
 from warren.core.specs import route_secrets
 from warren.model.errors import InvalidInput
 from warren.model.routes import Route
+from warren.pki import certificates
 from warren.state import routes
 from warren.testing.builders import NOON, a_secret, a_service, a_state
 from warren.testing.fake_acme import a_chain

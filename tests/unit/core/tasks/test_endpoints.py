@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.tasks import endpoints
 from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
 from warren.model.rollouts import CanaryStep, RolloutPhase, Strategy, UpdatePolicy

@@ -6,7 +6,7 @@ from datetime import timedelta
 from hypothesis import given
 from hypothesis import strategies as st
 from warren.core import reconcile
-from warren.core.decisions import Decision
+from warren.core.base.decisions import Decision
 from warren.core.traffic import drain
 from warren.model.nodes import NodeState
 from warren.model.services import Port

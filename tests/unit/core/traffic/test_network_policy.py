@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.traffic import network_policy
 from warren.core.traffic.network_policy import SourceFilters
 from warren.model.callers import Callers

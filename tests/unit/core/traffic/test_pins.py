@@ -4,7 +4,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.plans import rollouts, services
 from warren.core.tasks import endpoints
 from warren.model.assignments import PinnedSources, ServiceTraffic

@@ -2,8 +2,9 @@
 
 from dataclasses import replace
 
-from warren.core import assignment, views
+from warren.core.assignments import assignment
 from warren.core.traffic import ipv6_ports, port_lists
+from warren.core.views import object_views
 from warren.model.services import NetworkMode, Port
 from warren.testing.builders import a_node, a_service, a_state, a_task
 
@@ -49,7 +50,7 @@ def test_a_service_names_the_nodes_that_are_too_old_for_its_port() -> None:
     web = a_service(ports=(ON_LOOPBACK,))
     state = a_state(nodes=[a_node("w1"), a_node("w2", features=())], services=[web])
 
-    assert views.service_summary(state, "web").status.warnings == (
+    assert object_views.service_summary(state, "web").status.warnings == (
         "port 127.0.0.1:81/tcp is not served on node w2: upgrade the agent for port ranges and "
         "ports on one address",
     )
@@ -60,6 +61,6 @@ def test_a_rollback_to_the_host_network_unpublishes_the_ports_and_says_so() -> N
     state = a_state(nodes=[a_node()], services=[web])
 
     assert port_lists.for_service(web) == ((Port(target=80),), ())
-    assert views.service_summary(state, "web").status.warnings == (
+    assert object_views.service_summary(state, "web").status.warnings == (
         "published ports, allow_from and open_ports have no effect with network_mode host",
     )

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.core import assignment, assignment_deltas
+from warren.core.assignments import assignment, assignment_deltas
 from warren.core.tasks import endpoints
 from warren.core.traffic import network_policy
 from warren.model.assignments import Assignment, AssignmentDelta

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from warren.core.plans import services
 from warren.core.reconcile import reconcile
 from warren.core.traffic import vips
-from warren.core.views import service_status
+from warren.core.views.object_views import service_status
 from warren.model.errors import FailedPrecondition
 from warren.model.services import Service
 from warren.state import invariants

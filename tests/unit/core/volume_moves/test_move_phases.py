@@ -5,7 +5,8 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.core import drain_status, events, volumes
+from warren.core.plans import drain_status, volumes
+from warren.core.views import events
 from warren.core.volume_moves import drains, phases, requests
 from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.nodes import Availability, NodeState

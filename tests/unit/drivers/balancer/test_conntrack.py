@@ -13,7 +13,7 @@ from warren.drivers.balancer.conntrack import (
 )
 from warren.drivers.balancer.listeners import Listeners
 from warren.drivers.balancer.plan import ANY_PORT, Frontend
-from warren.drivers.ports import BalancerConfig
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.model.services import Protocol
 
 CONFIG = BalancerConfig(

@@ -7,7 +7,7 @@ from warren.drivers.balancer.nftables_linear import LinearLayout
 from warren.drivers.balancer.nftables_ranges import RangesLayout
 from warren.drivers.balancer.nftables_text import Layout
 from warren.drivers.balancer.plan import Distribution, Frontend, PlanDiff, Share
-from warren.drivers.ports import BalancerConfig
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.model.services import Protocol
 
 CONFIG = BalancerConfig(

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 from warren.drivers.border import peers
-from warren.drivers.ports import PeerStatus
 from warren.drivers.wireguard.peers import DevicePeer, PeerChange
+from warren.drivers.wireguard.protocols import PeerStatus
 from warren.model.links import BorderLink, BorderNode, PeeringRole
 from warren.testing.federation_builders import a_remote_border
 

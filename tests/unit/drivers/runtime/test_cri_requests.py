@@ -4,9 +4,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import StartRequest
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime.cri_requests import GeneratedFiles, HostFacts, container, sandbox
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model.errors import DriverError
 from warren.model.security import Security
 from warren.testing.builders import a_spec, a_task

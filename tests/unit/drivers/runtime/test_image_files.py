@@ -7,7 +7,7 @@ from typing import Any, cast
 
 import grpc
 import pytest
-from warren.drivers.ports import Mount
+from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime.image_files import VolumePopulator, copy, layers_of, resolve_in_root
 from warren.model.errors import DriverError

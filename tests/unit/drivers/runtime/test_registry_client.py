@@ -12,13 +12,13 @@ from urllib.error import HTTPError
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from warren.api.certificates import create_ca
 from warren.drivers.runtime import registry_client
 from warren.drivers.runtime.registry_client import RegistryClient
 from warren.drivers.runtime.registry_hosts import RegistryHost
 from warren.model.errors import ImageUnavailable
 from warren.model.images import ImageFindings
 from warren.model.services import RegistryAuth, Secret
+from warren.pki.certificates import create_ca
 from warren.testing.builders import at
 
 from tests.unit.http_servers import serving

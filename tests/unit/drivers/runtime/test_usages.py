@@ -4,9 +4,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import Instance, InstanceState
 from warren.drivers.runtime import usages
 from warren.drivers.runtime.cgroups import TaskCgroups
+from warren.model.instances import Instance, InstanceState
 from warren.model.usages import Usage
 
 NETWORK = """\

@@ -4,9 +4,9 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from warren.drivers.ports import PeerStatus
 from warren.drivers.wireguard import peers
 from warren.drivers.wireguard.peers import DevicePeer, PeerHistory
+from warren.drivers.wireguard.protocols import PeerStatus
 from warren.model.assignments import Peer
 
 from tests.contract.support.peers import a_config, a_peer

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from warren.drivers.ports import MeshConfig, PeerStatus
 from warren.drivers.wireguard import peers
 from warren.drivers.wireguard.endpoints import EndpointAttempt
 from warren.drivers.wireguard.peers import DevicePeer, PeerChange, PeerHistory, PeerPlan
+from warren.drivers.wireguard.protocols import MeshConfig, PeerStatus
 from warren.model.assignments import Peer
 
 _NOW = datetime(2026, 1, 1, tzinfo=UTC)

@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from warren.drivers.netlink import InterfaceConfig, NetlinkClient
-from warren.drivers.ports import PeerStatus
+from warren.drivers.host.netlink import InterfaceConfig, NetlinkClient
 from warren.drivers.wireguard import interface
 from warren.drivers.wireguard.interface import WireGuard
 from warren.drivers.wireguard.peers import DevicePeer, DeviceState, PeerChange, allowed_ips
+from warren.drivers.wireguard.protocols import PeerStatus
 from warren.model.assignments import Peer
 from warren.model.errors import DriverError, PartlyApplied
 from warren.testing.builders import a_mesh_key

@@ -5,11 +5,12 @@ from dataclasses import replace
 from datetime import timedelta
 
 import pytest
-from warren.api import certificates, convert, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.manager.api.accesses import AccessesApi
 from warren.manager.authorization import ROOT, ApiCaller
 from warren.model.accesses import Access, AccessRole
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
+from warren.pki import certificates
 from warren.testing.builders import NOON, an_access
 
 from tests.unit.manager.manager_kit import M1, Kit, a_cluster_state, a_kit

@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.manager.api.autolock import AutolockApi
 from warren.manager.api.secret_keys import SecretKeysApi
 from warren.manager.authorization import ROOT, ApiCaller

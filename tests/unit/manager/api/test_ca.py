@@ -15,7 +15,7 @@ from warren.model.clusters import CaTrust
 from warren.model.errors import FailedPrecondition, Unavailable
 from warren.state.commands import AddNode
 from warren.testing.builders import a_node
-from warren.worker.session import certificates
+from warren.worker import certificates
 
 from tests.unit.manager.manager_kit import (
     BOTH,

@@ -4,11 +4,11 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 import pytest
-from warren.api import certificates
 from warren.client import Client, connect
 from warren.model.accesses import AccessRole
 from warren.model.custom_resources import CustomResourceStatus
 from warren.model.errors import FailedPrecondition, InvalidInput, PermissionDenied
+from warren.pki import certificates
 
 from tests.harness.in_memory.fixtures import config_dir, endpoint, manager, start_manager
 from tests.harness.in_memory.manager import InMemoryManager

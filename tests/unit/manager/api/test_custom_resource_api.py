@@ -6,9 +6,10 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.client import Client, connect, custom_resource_waits
+from warren.client import Client, connect
 from warren.client import declarations as results
 from warren.client.answers import DeclarationApplied
+from warren.client.readiness import custom_resource_waits
 from warren.manager.api import custom_resources
 from warren.model import declarations, manifest
 from warren.model.custom_resources import CustomResourceChanges, CustomResourceStatus

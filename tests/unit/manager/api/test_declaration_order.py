@@ -3,7 +3,7 @@
 import itertools
 
 import pytest
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.model.errors import FailedPrecondition
 
 from tests.unit.manager.declaration_kit import apply

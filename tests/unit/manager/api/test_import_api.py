@@ -6,10 +6,11 @@ from typing import Any
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.client import declaration_calls
 from warren.client.answers import DeclarationApplied
-from warren.core import assignment, dependencies
-from warren.core.federation import import_views
+from warren.client.calls import declaration_calls
+from warren.core.assignments import assignment
+from warren.core.placement import dependencies
+from warren.core.plans import import_views
 from warren.core.plans import imports as import_plans
 from warren.core.traffic import dns
 from warren.manager.api.imports import ImportsApi

@@ -9,7 +9,7 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.api import certificates, convert, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.bootstrap import mesh_proofs, tokens
 from warren.manager.api.certificates import CertificatesApi
 from warren.manager.api.membership import MembershipApi
@@ -24,6 +24,7 @@ from warren.model.errors import (
 )
 from warren.model.nodes import NodeMesh, NodeRole, NodeSpec
 from warren.model.services import Secret
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 from warren.state.commands import AddNode, Command
 from warren.testing.builders import NOON, a_mesh_key, a_node

@@ -10,9 +10,10 @@ from unittest import mock
 
 import grpc
 import pytest
-from warren.api import certificates, channels, methods, status, warren_pb2, warren_pb2_grpc
+from warren.api import channels, methods, status, warren_pb2, warren_pb2_grpc
 from warren.bootstrap import invitations
-from warren.client import Client, connect, peering_waits
+from warren.client import Client, connect
+from warren.client.readiness import peering_waits
 from warren.manager import authorization
 from warren.manager.authorization import ApiCaller
 from warren.manager.federation import redemption
@@ -28,6 +29,7 @@ from warren.model.errors import (
 from warren.model.imports import ImportSpec
 from warren.model.peerings import DialerCredential, PeeringState
 from warren.model.secrets import ConfigSpec
+from warren.pki import certificates
 
 from tests.harness.in_memory.fixtures import config_dir, start_manager
 from tests.harness.in_memory.manager import InMemoryManager

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.manager.api.secrets import SecretsApi
 from warren.manager.authorization import ROOT
 from warren.manager.workers.task_files import SecretDecryptor, SentFiles

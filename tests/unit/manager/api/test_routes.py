@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.core import events
+from warren.core.views import events
 from warren.manager.api.routes import RoutesApi
 from warren.manager.api.services import ServicesApi
 from warren.manager.authorization import ROOT

@@ -5,7 +5,6 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from warren.api import certificates
 from warren.client import rotations
 from warren.client.client import Client
 from warren.client.connection import Connection
@@ -14,6 +13,7 @@ from warren.manager.context import cluster_of
 from warren.model.catalogs import ExportedPort, ExportedService
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Port, Protocol, ServiceSpec
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutPeeringSpec, RemovePeering, SetDialerCredential
 

@@ -9,7 +9,7 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.core.federation import files
+from warren.core.base import imported_files
 from warren.manager.federation.files import LOCKED, FileExporter, FileImporter
 from warren.manager.workers.task_files import SecretDecryptor
 from warren.model.catalogs import Catalog, ExportedFile
@@ -45,7 +45,9 @@ class Pair:
 
     async def export(self, value: bytes, name: str = "db", peering: str = "west") -> None:
         await apply(self.west, an_apply(name, value, export_to=("east",)))
-        catalog = Catalog(cluster_id="c1", files=files.exported_files(self.west.state, "east"))
+        catalog = Catalog(
+            cluster_id="c1", files=imported_files.exported_files(self.west.state, "east")
+        )
         command = SetPeeringCatalog(name=peering, access_id="", catalog=catalog)
         await self.east.context.store.commit(command)
 
@@ -64,7 +66,7 @@ class Pair:
         return found
 
     async def wait_current(self) -> None:
-        file = files.offered(self.east.state, self.east.state.secrets["db"])
+        file = imported_files.offered(self.east.state, self.east.state.secrets["db"])
         await self.wait(lambda progress: file and progress.revision == file.revision)
 
     def advance(self, time: timedelta) -> None:
@@ -191,7 +193,7 @@ async def test_a_value_that_breaks_a_parser_does_not_stop_the_leader(
 ) -> None:
     async with a_pair() as pair:
         await pair.export(TWO)
-        monkeypatch.setattr("warren.core.secrets.check_users", lambda *words: int(words[-1]))
+        monkeypatch.setattr("warren.core.plans.secrets.check_users", lambda *words: int(words[-1]))
 
         async with pair.leading():
             failed = await pair.wait(lambda progress: progress.problem)
@@ -218,7 +220,7 @@ async def test_a_value_is_dropped_if_the_import_ends_during_its_transfer() -> No
             await apply(pair.east, an_apply(from_=""))
             return TWO
 
-        (file,) = files.exported_files(pair.west.state, "east")
+        (file,) = imported_files.exported_files(pair.west.state, "east")
         await FileImporter(pair.east.context, fetch)._import("west", file)
 
         assert opened(pair.east) == [ONE]

@@ -9,11 +9,11 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from warren.api import certificates
-from warren.api.certificates import ClusterCa
 from warren.manager.api.certificates import node_ca
 from warren.manager.context import cluster_of
 from warren.manager.gateway import identity, logins
+from warren.pki import certificates
+from warren.pki.certificates import ClusterCa
 
 from tests.unit.manager.gateway.gateway_kit import PORT, Site
 

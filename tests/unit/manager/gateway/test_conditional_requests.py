@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import pytest
-from warren.core.declarations import OWNED_KINDS
+from warren.core.declarations.owners import OWNED_KINDS
 from warren.manager.rpc import call_results
 from warren.model.errors import Unsupported
 from warren.model.provenance import ObjectKind

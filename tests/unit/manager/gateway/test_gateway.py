@@ -7,14 +7,16 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.api import certificates, warren_pb2
-from warren.client import reports
-from warren.core import reaper, views
-from warren.core.decisions import Decision
+from warren.api import warren_pb2
+from warren.core.base.decisions import Decision
+from warren.core.services import reaper
+from warren.core.views import object_views
 from warren.manager.authorization import ROOT
 from warren.manager.context import cluster_of
 from warren.manager.gateway import listener, logins
 from warren.model.accesses import AccessRole
+from warren.pki import certificates
+from warren.reports import service_reports
 from warren.testing.builders import a_spec
 
 from tests.unit.manager.gateway.gateway_kit import HttpResponse, Site, a_site
@@ -40,9 +42,9 @@ async def test_a_list_matches_the_cli_output_and_is_paginated() -> None:
         found = await site.ask("GET", "/services?search=SHO&short=true")
 
         state = site.manager.context.store.state
-        view = views.service_view(state, "web", site.manager.context.now())
+        view = object_views.service_view(state, "web", site.manager.context.now())
         assert [each["name"] for each in first.body["items"]] == ["mail", "shop"]
-        assert second.body == {"items": [reports.service(view)], "total": 3}
+        assert second.body == {"items": [service_reports.service(view)], "total": 3}
         assert [each["name"] for each in found.body["items"]] == ["shop"]
 
 

@@ -9,11 +9,12 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.api import certificates, convert, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.gateway import identity
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition
+from warren.pki import certificates
 from warren.testing.builders import NOON
 
 from tests.unit.manager.gateway.gateway_kit import PORT, Site, a_site

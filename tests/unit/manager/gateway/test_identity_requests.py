@@ -2,8 +2,8 @@
 
 from datetime import UTC, datetime
 
-from warren.api import identity_certificates
 from warren.core.cluster import identity_rotation
+from warren.pki import identity_certificates
 
 from tests.unit.manager.gateway.gateway_kit import a_site
 

@@ -3,9 +3,9 @@
 from datetime import UTC, datetime
 from pathlib import Path
 
-from warren.api import certificates
 from warren.manager.api.certificates import user_ca
 from warren.manager.context import cluster_of
+from warren.pki import certificates
 
 from tests.unit.manager.gateway.gateway_kit import Site
 

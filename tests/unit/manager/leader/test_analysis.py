@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from datetime import timedelta
 
 import pytest
-from warren.drivers.ports import ProbeResult
+from warren.drivers.checks.protocols import ProbeResult
 from warren.manager.leader.analysis import AnalysisLoop
 from warren.manager.workers.sessions import Sessions
 from warren.model.checks import ExecCheck, HttpCheck

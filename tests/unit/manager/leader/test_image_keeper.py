@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 from warren.bootstrap import restore
 from warren.client import Client, connect
-from warren.core import drain_status
 from warren.core.images import copies
+from warren.core.plans import drain_status
 from warren.manager.leader import image_keeper
 from warren.model.errors import FailedPrecondition
 from warren.model.nodes import Availability, NodeState, NodeStatus

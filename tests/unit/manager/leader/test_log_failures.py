@@ -13,7 +13,7 @@ import pytest
 from warren.api import convert
 from warren.bootstrap import node_files
 from warren.bootstrap.node_files import NodeCredentials
-from warren.drivers.ports import ProbeResult
+from warren.drivers.checks.protocols import ProbeResult
 from warren.manager.manager import Manager
 from warren.manager.workers.sessions import Session
 from warren.model.checks import HttpCheck

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.manager.api.secret_keys import SecretKeysApi
 from warren.manager.authorization import ROOT
 from warren.manager.leader import reencryptor

@@ -9,8 +9,7 @@ from typing import Any
 
 import grpc
 import pytest
-from warren.api import certificates, channels, duplex, status, warren_pb2
-from warren.api.certificates import ClusterCa
+from warren.api import channels, duplex, status, warren_pb2
 from warren.api.methods import (
     BACKUP,
     DEPLOYER,
@@ -30,6 +29,8 @@ from warren.manager.authorization import ROOT
 from warren.manager.context import cluster_of
 from warren.manager.rpc.forwarding import open_channel
 from warren.model.peerings import Invitation, PeeringSpec
+from warren.pki import certificates
+from warren.pki.certificates import ClusterCa
 from warren.state.commands import AddNode, PutInvitation, RedeemInvitation
 from warren.testing.builders import a_node
 

@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 from google.protobuf import json_format
 from warren.api import methods, warren_pb2
-from warren.client import declaration_calls
+from warren.client.calls import declaration_calls
 from warren.manager import handlers as routes
 from warren.manager.authorization import ROOT
 from warren.manager.rpc.call_results import CallResults

@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 from warren.api import convert, warren_pb2
-from warren.client import node_readiness
+from warren.client.readiness import node_readiness
 from warren.manager.api.nodes import NodesApi
 from warren.manager.authorization import ApiCaller
 from warren.manager.workers.dispatcher import Dispatcher

@@ -8,7 +8,7 @@ from datetime import timedelta
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.cluster.nodes import RESTART_GRACE_PERIOD
 from warren.manager.workers import descriptions
 from warren.manager.workers.dispatcher import Dispatcher

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.manager.workers.task_files import SecretDecryptor, SentFiles
 from warren.model.edges import EdgeTable
 from warren.model.secrets import FileKey, FileKind, TaskFile

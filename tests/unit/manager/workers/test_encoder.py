@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from warren.api import convert, warren_pb2
-from warren.core import assignment, assignment_deltas
+from warren.core.assignments import assignment, assignment_deltas
 from warren.manager.workers.encoder import AssignmentEncoder, delta_head
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.routes import Route

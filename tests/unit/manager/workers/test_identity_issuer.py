@@ -8,7 +8,7 @@ from unittest import mock
 
 import pytest
 from cryptography import x509
-from warren.api import certificates, warren_pb2
+from warren.api import warren_pb2
 from warren.manager.workers import identities
 from warren.manager.workers.identities import IdentityIssuer
 from warren.manager.workers.sessions import Session
@@ -16,6 +16,7 @@ from warren.model.errors import Unavailable
 from warren.model.features import ALL_FEATURES
 from warren.model.nodes import NodeDescription
 from warren.model.tasks import DesiredState, Task, TaskState
+from warren.pki import certificates
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetTaskStatus
 from warren.testing.builders import a_node, a_task

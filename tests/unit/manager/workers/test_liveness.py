@@ -2,8 +2,8 @@
 
 from datetime import datetime, timedelta
 
+from warren.core.base.decisions import Decision
 from warren.core.cluster.nodes import RESTART_GRACE_PERIOD
-from warren.core.decisions import Decision
 from warren.core.reconcile import reconcile
 from warren.manager.workers.liveness import NodeLiveness
 from warren.model.nodes import NodeState

@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 
 import pytest
-from warren.api import convert, exposition, warren_pb2
-from warren.core import assignment
+from warren.api import convert, warren_pb2
+from warren.core.assignments import assignment
 from warren.manager import time_slices
 from warren.manager.workers import encoder, publisher
 from warren.manager.workers.dispatcher import Dispatcher
@@ -30,6 +30,7 @@ from warren.state.commands import (
     SetTaskStatus,
 )
 from warren.state.versions import COMMANDS_VERSION
+from warren.telemetry import exposition
 from warren.testing.builders import NOON, a_node, a_service, a_task
 
 from tests.unit.manager.api.test_call_costs import cost_of

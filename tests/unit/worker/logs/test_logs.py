@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from warren.drivers.ports import StartRequest
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model.errors import RuntimeUnavailable
 from warren.model.instances import Instance
 from warren.model.services import PullPolicy

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.model.assignments import Assignment
 from warren.model.proxies import ProxySettings
 from warren.model.sidecars import Sidecar

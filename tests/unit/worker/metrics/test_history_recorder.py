@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 from warren.api import warren_pb2
-from warren.drivers.ports import Instance
 from warren.model.errors import DriverError
+from warren.model.instances import Instance
 from warren.model.proxy_stats import ProxyStats
 from warren.model.usages import Usage
 from warren.testing.fake_runtime import FakeRuntime

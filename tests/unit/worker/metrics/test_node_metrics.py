@@ -2,9 +2,10 @@
 
 from dataclasses import replace
 
-from warren.api import exposition
-from warren.drivers.ports import DropCounts, IngressStats, RouteStats
+from warren.drivers.edge.protocols import IngressStats, RouteStats
+from warren.drivers.firewall.protocols import DropCounts
 from warren.model.tasks import TaskState, TaskStatus
+from warren.telemetry import exposition
 from warren.worker.metrics import node_metrics
 
 from tests.unit.monitoring.every_metric import NOW, a_peer, a_status

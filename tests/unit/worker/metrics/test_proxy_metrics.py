@@ -5,9 +5,10 @@ from datetime import timedelta
 from pathlib import Path
 
 import pytest
-from warren.api import exposition, warren_pb2
+from warren.api import warren_pb2
 from warren.model.proxies import ProxySettings
 from warren.model.proxy_stats import CallCounts, OutboundStats, ProxyStats
+from warren.telemetry import exposition
 from warren.testing.builders import NOON, a_spec, a_task
 from warren.worker.metrics import proxy_metrics
 from warren.worker.metrics.calls import CallCollector

@@ -5,10 +5,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.api import convert, exposition, warren_pb2
-from warren.drivers.ports import IngressStats, RouteStats
+from warren.api import convert, warren_pb2
+from warren.drivers.edge.protocols import IngressStats, RouteStats
 from warren.model.services import Bytes, ResourceLimits, Resources, TaskTemplate
 from warren.model.usages import HostUsage, NodeUsage, TaskUsage, Usage
+from warren.telemetry import exposition
 from warren.testing.builders import NOON
 from warren.testing.fake_edge import FakeIngress
 from warren.testing.fake_runtime import FakeRuntime

@@ -3,7 +3,7 @@
 import asyncio
 
 import pytest
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.testing.builders import a_state
 from warren.testing.federation_builders import a_border_node
 from warren.worker.network.border_role import BorderDrivers, BorderRole

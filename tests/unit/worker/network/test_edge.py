@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from warren.drivers.ports import IngressReport
+from warren.drivers.edge.protocols import IngressReport
 from warren.model.assignments import Assignment, ServiceTraffic
 from warren.model.edges import EdgeReport, EdgeRoute, EdgeTable, ServedCertificate
 from warren.model.errors import DriverError

@@ -9,7 +9,7 @@ import random
 from dataclasses import replace
 
 import pytest
-from warren.core import assignment
+from warren.core.assignments import assignment
 from warren.core.cluster import mesh
 from warren.manager.workers import mesh_keys
 from warren.state.apply import apply

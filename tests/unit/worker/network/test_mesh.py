@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.drivers.ports import MeshConfig
+from warren.drivers.wireguard.protocols import MeshConfig
 from warren.model.assignments import Assignment, Peer
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import DriverError

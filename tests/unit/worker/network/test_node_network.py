@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
 
-from warren.drivers.ports import MeshConfig
+from warren.drivers.wireguard.protocols import MeshConfig
 from warren.model.assignments import Peer
 from warren.model.errors import DriverError
 from warren.testing.builders import a_mesh_key

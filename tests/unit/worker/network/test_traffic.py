@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 
 import pytest
-from warren.drivers.ports import BalancerConfig
+from warren.drivers.balancer.protocols import BalancerConfig
 from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
 from warren.model.callers import Callers, Ipv6Port
 from warren.model.errors import DriverError

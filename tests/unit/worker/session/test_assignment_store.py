@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.core.assignment_deltas import apply_delta, reuse_unchanged
+from warren.core.assignments.assignment_deltas import apply_delta, reuse_unchanged
 from warren.model.assignments import Assignment, AssignmentDelta, Endpoint, Peer, ServiceTraffic
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.routes import Route

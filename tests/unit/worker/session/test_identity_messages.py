@@ -4,9 +4,10 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from warren.api import identity_certificates, warren_pb2
+from warren.api import warren_pb2
 from warren.model.identities import IdentitySettings
 from warren.model.tasks import TaskState
+from warren.pki import identity_certificates
 
 from tests.unit.worker.worker_kit import FakeManager, RunningWorker, a_task, an_assignment
 

@@ -14,8 +14,9 @@ from unittest.mock import AsyncMock, MagicMock
 import grpc
 import pytest
 from warren.api import convert, warren_pb2
-from warren.drivers.ports import ExecOutput, Instance, StartRequest
+from warren.drivers.runtime.protocols import ExecOutput, StartRequest
 from warren.model.assignments import AssignmentDelta, ServiceTraffic
+from warren.model.instances import Instance
 from warren.model.services import Port, Protocol
 from warren.model.tasks import TaskState
 from warren.testing.fake_runtime import FakeRuntime

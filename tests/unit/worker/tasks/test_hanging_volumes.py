@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.drivers.volumes import NfsVolumes
+from warren.drivers.volumes.builtin import NfsVolumes
 from warren.model.errors import DriverError
 from warren.model.tasks import TaskState
 from warren.model.volumes import MountKind, MountSpec, Volume, VolumeUsage

@@ -7,7 +7,7 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
-from warren.drivers.ports import ProbeResult
+from warren.drivers.checks.protocols import ProbeResult
 from warren.model.assignments import ServiceTraffic
 from warren.model.services import (
     ExecCheck,

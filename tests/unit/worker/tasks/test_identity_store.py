@@ -8,7 +8,6 @@ from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
-from warren.api import certificates, identity_certificates
 from warren.model.errors import DriverError
 from warren.model.identities import DIRECTORY, IdentitySettings, StoredIdentity, TaskIdentity
 from warren.model.identity_ca import IdentityReport, IdentityRequest, IdentityTrust, IssuedIdentity
@@ -16,6 +15,7 @@ from warren.model.instances import Instance, InstanceState
 from warren.model.proxies import ProxySettings
 from warren.model.sidecars import Sidecar
 from warren.model.tasks import Health, Task, TaskState
+from warren.pki import certificates, identity_certificates
 from warren.testing.fake_runtime import FakeRuntime
 from warren.testing.fake_task_files import FakeTaskFiles
 from warren.worker.metrics import task_metrics

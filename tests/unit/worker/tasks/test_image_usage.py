@@ -5,7 +5,7 @@ from datetime import datetime
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import HostImage
+from warren.model.images import HostImage
 from warren.testing.builders import at
 from warren.worker.session.assignment_store import AssignmentStore
 from warren.worker.tasks import image_usage

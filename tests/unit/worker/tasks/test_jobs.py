@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 from warren.core.jobs import runs
-from warren.drivers.ports import StartRequest
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model.errors import Unavailable
 from warren.model.instances import Instance
 from warren.model.tasks import Task, TaskState

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from warren.bootstrap import volume_transfers
 from warren.config import Config
-from warren.drivers.volumes import LocalVolumes
+from warren.drivers.volumes.builtin import LocalVolumes
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.model.tasks import TaskState
 from warren.model.volume_drivers import DriverTraits

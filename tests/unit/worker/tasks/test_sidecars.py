@@ -10,9 +10,10 @@ import pytest
 from warren.api import convert, warren_pb2
 from warren.core.jobs import runs
 from warren.core.rollouts import failures
-from warren.drivers.ports import Instance, InstanceState, StartRequest
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model.checks import HealthCheck, TcpCheck
 from warren.model.errors import DriverError, RuntimeUnavailable
+from warren.model.instances import Instance, InstanceState
 from warren.model.secrets import FileKey, FileKind, SecretReference, TaskFile
 from warren.model.security import Security
 from warren.model.services import RestartCondition, RestartPolicy

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from warren.drivers.ports import StartRequest
+from warren.drivers.runtime.protocols import StartRequest
 from warren.model.instances import Instance
 from warren.model.services import RestartCondition, RestartPolicy
 from warren.model.tasks import TaskState

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from warren.api import convert, warren_pb2
 from warren.core.specs.placeholders import NodeFacts
-from warren.drivers.ports import PlacedFile
+from warren.drivers.files.protocols import PlacedFile
 from warren.model.errors import FailedPrecondition
 from warren.model.secrets import (
     ConfigReference,

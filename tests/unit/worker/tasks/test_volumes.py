@@ -5,7 +5,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from warren.drivers.ports import Mount, MountDrivers
+from warren.drivers.host.protocols import Mount
+from warren.drivers.volumes.protocols import MountDrivers
 from warren.model.errors import DriverError, FailedPrecondition
 from warren.model.services import MountSpec
 from warren.model.tasks import Task, TaskState

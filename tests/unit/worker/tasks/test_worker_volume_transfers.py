@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from warren.bootstrap import volume_places
 from warren.config import Config
-from warren.drivers import volume_fills
-from warren.drivers.volumes import LocalVolumes
+from warren.drivers.volumes import volume_fills
+from warren.drivers.volumes.builtin import LocalVolumes
 from warren.model.errors import DriverError, FailedPrecondition
 from warren.model.volume_moves import (
     TransferAction,

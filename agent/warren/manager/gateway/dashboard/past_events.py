@@ -7,7 +7,6 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from warren.api import methods
-from warren.client import reports
 from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
 from warren.manager.gateway import lists
@@ -16,6 +15,7 @@ from warren.manager.gateway.endpoints import PREFIX
 from warren.manager.gateway.error_responses import json_response
 from warren.manager.rpc.router import Router
 from warren.model.events import Event
+from warren.reports import change_reports
 
 PATH = f"{PREFIX}/past-events"
 
@@ -35,4 +35,4 @@ def route(context: ManagerContext, router: Router, events: EventLog) -> Route:
 
 
 def _event(event: Event) -> dict[str, Any]:
-    return {"index": event.index, **reports.event(event)}
+    return {"index": event.index, **change_reports.event(event)}

@@ -1,0 +1,1 @@
+"""Implements the methods of `Client`, in one mixin for each subject."""

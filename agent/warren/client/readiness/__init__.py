@@ -1,0 +1,1 @@
+"""Waits until an object has taken effect, in one module for each kind."""

@@ -1,0 +1,1 @@
+"""Computes what each node is sent: its tasks, its peers and its traffic tables."""

@@ -1,0 +1,1 @@
+"""Computes and checks the catalogs in which peered clusters list what they share."""

@@ -1,0 +1,1 @@
+"""Decides what a declaration owns, drops and hands over between its objects."""

@@ -1,0 +1,1 @@
+"""Creates, restarts, moves and stops the tasks of services, and collects those that have ended."""

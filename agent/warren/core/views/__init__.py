@@ -1,0 +1,1 @@
+"""Builds what the API shows of the state: views and events."""

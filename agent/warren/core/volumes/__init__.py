@@ -1,0 +1,1 @@
+"""Decides which volumes exist, and which of them hold data."""

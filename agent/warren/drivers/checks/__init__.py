@@ -1,0 +1,1 @@
+"""Runs health checks, rollout analyses and node checks."""

@@ -1,0 +1,1 @@
+"""Provides secrets, configs and identities to tasks as files."""

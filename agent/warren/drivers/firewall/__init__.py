@@ -1,0 +1,1 @@
+"""Keeps disallowed traffic from tasks, and tasks from private networks and ports."""

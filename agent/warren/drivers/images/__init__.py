@@ -1,0 +1,1 @@
+"""Transfers pushed images between nodes."""

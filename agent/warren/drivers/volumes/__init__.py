@@ -1,0 +1,1 @@
+"""Creates, fills, measures and moves volumes, with built-in and custom drivers."""

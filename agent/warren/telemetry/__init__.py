@@ -1,0 +1,1 @@
+"""Serves a daemon's metrics and debug endpoints."""

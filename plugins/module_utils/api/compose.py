@@ -1,0 +1,109 @@
+# Copyright (c) The Warren authors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Loads applications from Compose files, for warren_apply and warren_compose.
+
+Older releases of the `warren` package cannot read Compose files but support everything else, so the
+Compose code is imported only when it is needed.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any
+
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import services
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail
+
+try:
+    from warren.client import rollouts
+except ImportError as error:
+    imports.failed(error)
+
+if TYPE_CHECKING:
+    from warren.client import Client
+    from warren.client.answers import DeclarationApplied
+    from warren.compose.converting import ConvertedProject
+    from warren.model.declarations import Declaration, Ownership
+
+
+def projects_of(
+    module: WarrenModule, files: Sequence[str], **load_options: Any
+) -> tuple[ConvertedProject, ...]:
+    """Converts the Compose files to one application, or to none if there are no files.
+
+    Raises InvalidInput with everything that was rejected. In check mode, conversion notes are
+    emitted as warnings.
+    """
+    if not files:
+        return ()
+    _require(module)
+    from warren.compose import reading
+
+    project = reading.load(files, environment=os.environ, **load_options)
+    owner = module.params.get("owner") or ""
+    # An older release of the package lacks the parameter.
+    consent = {"without_docker_socket": True} if module.params["without_docker_socket"] else {}
+    with module.client() as client:
+        converted = _convert_for(module)(client, project, owner, **consent)
+    if module.check_mode:
+        for note in notes_of((converted,)):
+            module.warn(note)
+    converted.raise_for_errors()
+    return (converted,)
+
+
+def name_of(module: WarrenModule, files: Sequence[str], name: str, **load_options: Any) -> str:
+    """Returns the application's stack name. If `name` is given, no file is read."""
+    _require(module)
+    from warren.compose import reading
+    from warren.compose.converting import names
+
+    return names.stack_of(name or reading.load(files, environment=os.environ, **load_options).name)
+
+
+def _require(module: WarrenModule) -> None:
+    try:
+        import warren.compose.converting  # noqa: F401
+    except ImportError as error:
+        module.fail_json(msg=imports.advice(error))
+
+
+def _convert_for(module: WarrenModule) -> Callable[..., ConvertedProject]:
+    try:
+        from warren.compose.deploy import convert_for
+    except ImportError as error:  # An older release would back writable directories with memory.
+        module.fail_json(msg=imports.advice(error))
+    return convert_for
+
+
+def notes_of(projects: Sequence[ConvertedProject]) -> list[str]:
+    """Returns the conversion notes of the projects, one per line."""
+    return [line for project in projects for line in project.warning_lines]
+
+
+def apply(
+    module: WarrenModule,
+    client: Client,
+    projects: Sequence[ConvertedProject],
+    declaration: Declaration,
+    ownership: Ownership,
+) -> DeclarationApplied:
+    """Applies the declaration. Compose services are deployed in dependency order."""
+    check = module.check_mode
+    if not projects:
+        return client.apply_declaration(declaration, ownership, dry_run=check, foresee=check)
+    from warren.compose import deploy
+
+    planned = client.apply_declaration(declaration, ownership, dry_run=True, foresee=check)
+    plan = deploy.with_starts(client, projects[0], planned)  # Fails before anything has changed.
+    if check:
+        return plan
+    timeout = timedelta(seconds=module.params["wait_timeout"])
+    try:
+        return deploy.apply(client, projects[0], declaration, ownership, planned, timeout=timeout)
+    except rollouts.RolloutWaitFailed as error:
+        fail(module, error, logs=services.logs(error))
+        raise

@@ -1,0 +1,42 @@
+# Copyright (c) The Warren authors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Builds the results that the modules for custom resources and their definitions share."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule
+
+try:
+    from warren.reports import change_reports
+except ImportError as error:
+    imports.failed(error)
+
+
+def applied_result(module: WarrenModule, header: str, applied: Any) -> dict[str, Any]:
+    """Returns the result for an applied object or definition, and reports its warnings."""
+    for warning in applied.warnings:
+        module.warn(warning)
+    before, after = changed_lines(applied.changes)
+    if applied.before is None and not after:
+        after = f"name: {applied.after.name}\n"
+    return {
+        "changed": applied.changed,
+        "changes": change_reports.changes(applied.changes),
+        "diff": _diff(header, before, after),
+    }
+
+
+def removed_result(header: str, name: str, *, changed: bool, note: str = "") -> dict[str, Any]:
+    """Returns the result for a removal. `note` is shown with the diff."""
+    diff = _diff(header, f"name: {name}\n" if changed else "", "")
+    if changed and note:
+        diff["prepared"] = f"{header}: {note}\n"
+    return {"changed": changed, "changes": [], "diff": diff}
+
+
+def _diff(header: str, before: str, after: str) -> dict[str, str]:
+    return {"before_header": header, "after_header": header, "before": before, "after": after}

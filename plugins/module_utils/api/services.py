@@ -1,0 +1,258 @@
+# Copyright (c) The Warren authors
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Builds the results of the modules that deploy services."""
+
+from __future__ import annotations
+
+import time
+from datetime import timedelta
+from typing import TYPE_CHECKING, Any
+
+from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import builds
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail
+
+try:
+    import yaml
+    from warren.client import rollouts, waits
+    from warren.client.readiness import route_waits
+    from warren.model.errors import NotFound, WaitFailed
+    from warren.model.manifest import service_to_dict
+    from warren.reports import change_reports, rollout_reports, route_reports, service_reports
+except ImportError as error:
+    imports.failed(error)
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from warren.client import Client
+    from warren.client.builds import BuildResult
+    from warren.model.route_views import RouteApplied, RouteView
+    from warren.model.services import ServiceSpec
+    from warren.model.views import Change, NodeView, ServiceApplied, ServiceView
+
+EMPTY_RESULT: dict[str, Any] = {
+    "service": {},
+    "tasks": [],
+    "rollout": {},
+    "endpoints": [],
+    "routes": [],
+}
+"""The equivalent of `current` for a service that does not exist."""
+
+
+def deploy(
+    module: WarrenModule,
+    client: Client,
+    spec: ServiceSpec,
+    fields: tuple[str, ...],
+    images: Sequence[BuildResult] = (),
+) -> dict[str, Any]:
+    """Applies a service spec, and waits for it if `wait` is set."""
+    expected = module.params.get("expected_version") or 0
+    check = module.check_mode
+    applied = client.apply_service(
+        spec, fields, expected_version=expected, dry_run=check, foresee=check
+    )
+    return results_of(module, client, [builds.readable(applied, images)])[0]
+
+
+def results_of(
+    module: WarrenModule, client: Client, applied: Sequence[ServiceApplied]
+) -> list[dict[str, Any]]:
+    """Returns a result for each service. With `wait`, first waits until all are running.
+
+    A failed wait fails the module, with the results so far and the last observed state.
+    """
+    if module.check_mode:
+        return [
+            _result(module, client, each, _existing(client, each.after.name)) for each in applied
+        ]
+    results: list[dict[str, Any]] = []
+    deadline = time.monotonic() + module.params["wait_timeout"]
+    if module.params["wait"]:
+        wait_routes(module, client, applied)
+    for each in applied:
+        try:
+            view = _view(module, client, each, deadline)
+        except waits.ServiceWaitFailed as error:
+            results.append(_result(module, client, each, error.view))
+            _fail_waiting(module, error, results)
+        except rollouts.RolloutWaitFailed as error:
+            view = _existing(client, each.after.name)
+            results.append(_result(module, client, each, view))
+            error = rollouts.explained(client, error)
+            _fail_waiting(module, error, results, logs=logs(error))
+        results.append(_result(module, client, each, view))
+    return results
+
+
+def wait_routes(
+    module: WarrenModule, client: Client, applied: Sequence[ServiceApplied | RouteApplied]
+) -> None:
+    """Waits until the edge nodes have applied the changed routes, and warns if they have not."""
+    for view in route_waits.wait_applied(client, route_waits.changed(applied)):
+        if view.pending:
+            module.warn(f"route {view.spec.name or view.id}: {view.problems[-1]}")
+
+
+def difference(applied: ServiceApplied) -> dict[str, str]:
+    """Returns a diff with the changed fields, and the plan for the tasks in `prepared`."""
+    name = applied.after.name
+    if applied.before is None:
+        before, after = "", to_yaml(service_to_dict(applied.after))
+    else:
+        before, after = changed_lines(applied.changes)
+    plan, old, new = applied.rollout_plan, "", ""
+    if plan is not None:
+        old = f", revision {plan.from_revision}"
+        new = f", revision {plan.to_revision} ({plan.strategy.value})"
+    diff = {
+        "before_header": f"service {name}{old}",
+        "after_header": f"service {name}{new}",
+        "before": before,
+        "after": after,
+    }
+    if applied.changed and applied.plan:
+        diff["prepared"] = "".join(f"{line}\n" for line in (*applied.warnings, *applied.plan))
+    return diff
+
+
+def changed_lines(changes: tuple[Change, ...]) -> tuple[str, str]:
+    """Formats the changes as before and after text. A changed secret is only marked as changed."""
+    before = "".join(f"{c.path}: {c.before}\n" for c in changes if c.before)
+    after = "".join(
+        f"{c.path}: {c.after}{' (changed)' if c.after == c.before else ''}\n"
+        for c in changes
+        if c.after
+    )
+    return before, after
+
+
+def to_yaml(data: object) -> str:
+    """Returns block-style YAML that preserves key order."""
+    return yaml.safe_dump(data, sort_keys=False, allow_unicode=True, default_flow_style=False)
+
+
+def current(client: Client, view: ServiceView) -> dict[str, Any]:
+    """Returns the full state of a service, with its tasks, latest rollout, endpoints and routes."""
+    return current_of_all(client, [view])[0]
+
+
+def current_of_all(client: Client, views: Sequence[ServiceView]) -> list[dict[str, Any]]:
+    """Returns the result of `current` for each service, and reads nodes and routes at most once."""
+    specs = [view.service.spec for view in views]
+    routes = client.list_routes() if any(spec.routes for spec in specs) else ()
+    published = any(port.published for spec in specs for port in spec.ports)
+    nodes = client.list_nodes() if published else ()
+    return [_current(view, nodes, routes) for view in views]
+
+
+def _current(
+    view: ServiceView, nodes: tuple[NodeView, ...], routes: Sequence[RouteView]
+) -> dict[str, Any]:
+    spec = view.service.spec
+    own = [each for each in routes if _is_inline_route(each, spec)] if spec.routes else []
+    return {
+        "service": service_reports.service(view),
+        "tasks": service_reports.tasks(view),
+        "rollout": rollout_reports.rollout(view.rollout) if view.rollout is not None else {},
+        "endpoints": service_reports.endpoints(view, nodes),
+        "routes": [route_reports.route(each) for each in own],
+    }
+
+
+def summary_line(result: dict[str, Any]) -> str:
+    """Summarizes the result of `current`, to which `changed` has been added."""
+    service = result["service"]
+    status = service["status"]
+    outcome = "changed" if result["changed"] else "unchanged"
+    at = f", at {', '.join(result['endpoints'])}" if result["endpoints"] else ""
+    rollout = result["rollout"]
+    in_progress = bool(rollout) and not rollout["ended"]
+    running = rollout["served"] if in_progress else status["running"]
+    policy = service.get("job") or {}
+    schedule = policy.get("schedule", "") if service["mode"] == "job" else None
+    tasks = service_reports.task_summary(
+        running, status["desired"], status["complete"], schedule=schedule
+    )
+    return (
+        f"{service['name']}: {outcome}, "
+        f"{tasks}{_rollout_suffix(rollout) if in_progress else ''}{at}"
+    )
+
+
+def _rollout_suffix(rollout: dict[str, Any]) -> str:
+    """Formats an active rollout, such as `, rollout waiting (10 % to revision 5)`."""
+    share = f" ({rollout['weight']} % to revision {rollout['to_revision']})"
+    state = rollout["state"].replace("_", " ")
+    return f", rollout {state}{share if rollout['weight'] is not None else ''}"
+
+
+def _is_inline_route(view: RouteView, spec: ServiceSpec) -> bool:
+    """Returns True if the route is defined inline in the service, not as a standalone object."""
+    return view.spec.service == spec.name and not view.spec.name
+
+
+def logs(error: rollouts.RolloutWaitFailed) -> list[dict[str, Any]]:
+    """Returns the last log lines of the tasks that caused a rollout to fail."""
+    return [
+        {"name": each.name, "node": each.node, "lines": list(each.lines)} for each in error.lines
+    ]
+
+
+def _existing(client: Client, name: str) -> ServiceView | None:
+    try:
+        return client.get_service(name)
+    except NotFound:
+        return None
+
+
+def _view(
+    module: WarrenModule, client: Client, applied: ServiceApplied, deadline: float
+) -> ServiceView:
+    if not module.params["wait"]:
+        return client.get_service(applied.after.name)
+    remaining = timedelta(seconds=max(0.0, deadline - time.monotonic()))
+    view, _rollout = rollouts.wait_applied(client, applied, timeout=remaining)
+    return view
+
+
+def _result(
+    module: WarrenModule, client: Client, applied: ServiceApplied, view: ServiceView | None
+) -> dict[str, Any]:
+    """Builds a service's result, which has the same keys on success, on failure and in check
+    mode.
+    """
+    for warning in view.status.warnings if view else ():
+        module.warn(f"service {applied.after.name}: {warning}")
+    for warning in applied.warnings:
+        module.warn(f"service {warning}")
+    now = current(client, view) if view else dict(EMPTY_RESULT)
+    for route in now["routes"] if applied.changed else ():
+        for problem in route["problems"]:
+            module.warn(f"route {route['id']}: {problem}")
+    if view is None or module.check_mode:
+        now["service"] = {**now["service"], **service_reports.spec(applied.after)}
+    plan = applied.rollout_plan
+    exists = not module.check_mode or now["rollout"].get("id") == applied.rollout
+    return {
+        **now,
+        "changed": applied.changed,
+        "changes": change_reports.changes(applied.changes),
+        "plan": list(applied.plan),
+        "rollout_id": applied.rollout if exists else "",
+        "rollout_plan": rollout_reports.rollout_plan(plan) if plan is not None else {},
+        "diff": difference(applied),
+    }
+
+
+def _fail_waiting(
+    module: WarrenModule, error: WaitFailed, results: list[dict[str, Any]], **more: Any
+) -> None:
+    """Fails the module. A single service's result is top-level, and several go under `services`."""
+    diff = [result.pop("diff") for result in results]
+    changed = any(result["changed"] for result in results)
+    if "services" in module.params:
+        fail(module, error, changed=changed, diff=diff, services=results, **more)
+    fail(module, error, diff=diff, **results[0], **more)

@@ -1,0 +1,1 @@
+../../../agent/warren/model/image_names.py

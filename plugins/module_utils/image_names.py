@@ -1,1 +1,0 @@
-../../agent/warren/model/image_names.py
