@@ -135,7 +135,7 @@ def nodes(connection: dict[str, Any]) -> list[dict[str, Any]]:
     return [
         {
             "ansible_host": node_reports.public_address(view),
-            "warren_node": node_reports.node(view),
+            "warren_node": node_reports.report(view),
             "warren_services": sorted(services_on.get(view.node.spec.name, ())),
         }
         for view in found

@@ -87,7 +87,7 @@ from typing import Any
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
-    from warren.reports import admission_reports
+    from warren.reports import admission_policy_reports
 
 
 def main() -> None:
@@ -101,7 +101,9 @@ def read(module: WarrenModule) -> dict[str, Any]:
     name = module.params["name"]
     with module.client() as client:
         views = client.list_admission_policies(stale=module.params["stale"], violations=True)
-    found = [admission_reports.report(v) for v in views if name in (None, v.policy.spec.name)]
+    found = [
+        admission_policy_reports.report(v) for v in views if name in (None, v.policy.spec.name)
+    ]
     return {"changed": False, "exists": bool(found), "policies": found}
 
 

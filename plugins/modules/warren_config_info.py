@@ -89,7 +89,7 @@ from ansible_collections.warren.core.plugins.module_utils.api.warren import (
 )
 
 with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
-    from warren.reports import file_reports
+    from warren.reports import config_reports
 
 
 def main() -> None:
@@ -102,7 +102,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
     """Returns the requested configs."""
     with module.client() as client:
         views = find(module, client.get_config, client.list_configs)
-    found = [file_reports.config(view) for view in views]
+    found = [config_reports.report(view) for view in views]
     return {"changed": False, "exists": bool(found), "configs": found}
 
 

@@ -196,9 +196,9 @@ def present(module: WarrenModule) -> dict[str, Any]:
                     module,
                     failure,
                     **result,
-                    custom_resource=custom_resource_reports.resource(found),
+                    custom_resource=custom_resource_reports.report(found),
                 )
-    return {**result, "custom_resource": custom_resource_reports.resource(found)}
+    return {**result, "custom_resource": custom_resource_reports.report(found)}
 
 
 def absent(module: WarrenModule) -> dict[str, Any]:

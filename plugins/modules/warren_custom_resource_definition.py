@@ -122,7 +122,7 @@ from ansible_collections.warren.core.plugins.module_utils.api.warren import Warr
 
 try:
     from warren.model import manifest
-    from warren.reports import custom_resource_reports
+    from warren.reports import custom_resource_definition_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -157,7 +157,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
         report = manifest.to_dict(applied.after)
         if not (module.check_mode and applied.changed):
             view = client.get_custom_resource_definition(spec.name)
-            report = custom_resource_reports.definition(view)
+            report = custom_resource_definition_reports.report(view)
     header = f"custom-resource-definition {spec.name}"
     return {**custom_resources.applied_result(module, header, applied), "definition": report}
 

@@ -99,7 +99,7 @@ from ansible_collections.warren.core.plugins.module_utils.api.warren import Warr
 
 try:
     from warren.model.errors import InvalidInput, NotFound
-    from warren.reports import custom_resource_reports
+    from warren.reports import custom_resource_definition_reports, custom_resource_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -135,8 +135,8 @@ def read(module: WarrenModule) -> dict[str, Any]:
     return {
         "changed": False,
         "exists": bool(found),
-        "custom_resources": list(map(custom_resource_reports.resource, found)),
-        "definitions": list(map(custom_resource_reports.definition, definitions)),
+        "custom_resources": list(map(custom_resource_reports.report, found)),
+        "definitions": list(map(custom_resource_definition_reports.report, definitions)),
     }
 
 

@@ -138,7 +138,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
     """Returns the requested nodes."""
     with module.client() as client:
         views = find(module, client.get_node, client.list_nodes, lambda view: view.node.spec)
-        nodes = [node_reports.node(view) for view in views]
+        nodes = [node_reports.report(view) for view in views]
         if nodes and module.params["images"]:
             listed = client.list_images([node["name"] for node in nodes])
             images = {view.node: node_reports.node_images(view) for view in listed}

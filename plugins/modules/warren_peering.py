@@ -233,7 +233,7 @@ def find(client: "Client", name: str) -> PeeringView | None:
 
 def result(change: "PeeringChange") -> dict[str, Any]:
     """Returns the module's result for a change."""
-    report = peering_reports.peering(change.after) if change.after is not None else {}
+    report = peering_reports.report(change.after) if change.after is not None else {}
     return {"changed": change.changed, "peering": report, "diff": peering_reports.diff(change)}
 
 

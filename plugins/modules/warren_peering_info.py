@@ -126,7 +126,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
     name = module.params["name"]
     with module.client() as client:
         views = client.list_peerings(stale=module.params["stale"])
-    found = [peering_reports.peering(view) for view in views if not name or view.spec.name == name]
+    found = [peering_reports.report(view) for view in views if not name or view.spec.name == name]
     return {"changed": False, "exists": bool(found), "peerings": found}
 
 

@@ -207,7 +207,7 @@ def run_step(module: WarrenModule) -> dict[str, Any]:
                 if state == "held":
                     changed, output = hold(module, client, holding, quiesce)
     volume = {
-        **volume_reports.volume(holding.view),
+        **volume_reports.report(holding.view),
         "directory": holding.view.volume.directory,
         "cluster": cluster.spec.name,
         "cluster_id": cluster.id,

@@ -125,7 +125,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
     """Returns the requested volumes."""
     with module.client() as client:
         views = find(module, client.get_volume, client.list_volumes, lambda view: view.volume.spec)
-    found = [volume_reports.volume(view) for view in views]
+    found = [volume_reports.report(view) for view in views]
     return {"changed": False, "exists": bool(found), "volumes": found}
 
 

@@ -4,9 +4,11 @@ Managers and clients follow this table, and infer nothing from a method's name. 
 every method in the schema has one row.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
+from warren.model import kinds
+from warren.model.kinds import Kind
 from warren.model.nodes import NodeRole
 
 PACKAGE = "warren.v1"
@@ -61,11 +63,18 @@ class Method:
         return f"/{PACKAGE}.{self.service}/{self.name}"
 
 
+def _methods_of(kind: Kind) -> Iterator[Method]:
+    is_backed_up = kind in (kinds.SERVICE, kinds.VOLUME, kinds.NODE)
+    for verb in ("Get", "List"):
+        yield Method("Control", kind.named(verb), READERS | {BACKUP} if is_backed_up else READERS)
+    for verb in ("Apply", "Delete") if kind.has_apply else ("Delete",):
+        yield Method(
+            "Control", kind.named(verb), DEPLOYERS if kind.deployer else USERS, changes=True
+        )
+
+
 METHODS: tuple[Method, ...] = (
-    Method("Control", "ApplyService", DEPLOYERS, changes=True),
-    Method("Control", "GetService", READERS | {BACKUP}),
-    Method("Control", "ListServices", READERS | {BACKUP}),
-    Method("Control", "DeleteService", DEPLOYERS, changes=True),
+    *(method for kind in kinds.KINDS for method in _methods_of(kind)),
     Method("Control", "WatchService", READERS, resumable=True),
     Method("Control", "GetRollout", READERS),
     Method("Control", "ListRollouts", READERS),
@@ -82,68 +91,25 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "GetRun", READERS),
     Method("Control", "ListRuns", READERS),
     Method("Control", "WatchRun", READERS, resumable=True),
-    Method("Control", "ApplySecret", DEPLOYERS, changes=True),
-    Method("Control", "GetSecret", READERS),
-    Method("Control", "ListSecrets", READERS),
-    Method("Control", "DeleteSecret", DEPLOYERS, changes=True),
     Method("Control", "GetSecretKeys", READERS),
     Method("Control", "RotateSecretKeys", USERS, changes=True),
     # The response contains the encrypted unlock key, which allows guessing passphrases offline.
     Method("Control", "GetAutolock", USERS),
     Method("Control", "ApplyAutolock", USERS, changes=True),
     Method("Control", "Unlock", USERS, changes=True),
-    Method("Control", "ApplyConfig", DEPLOYERS, changes=True),
-    Method("Control", "GetConfig", READERS),
-    Method("Control", "ListConfigs", READERS),
-    Method("Control", "DeleteConfig", DEPLOYERS, changes=True),
-    Method("Control", "ApplyVolume", DEPLOYERS, changes=True),
-    Method("Control", "GetVolume", READERS | {BACKUP}),
-    Method("Control", "ListVolumes", READERS | {BACKUP}),
-    Method("Control", "DeleteVolume", DEPLOYERS, changes=True),
     Method("Control", "ReleaseVolume", DEPLOYERS, changes=True),
     Method("Control", "HoldVolume", DEPLOYERS, changes=True),
     Method("Control", "ResumeVolume", DEPLOYERS, changes=True),
     Method("Control", "MoveVolume", DEPLOYERS, changes=True),
     Method("Control", "CancelVolumeMove", DEPLOYERS, changes=True),
-    Method("Control", "ApplyRoute", DEPLOYERS, changes=True),
-    Method("Control", "GetRoute", READERS),
-    Method("Control", "ListRoutes", READERS),
-    Method("Control", "DeleteRoute", DEPLOYERS, changes=True),
-    Method("Control", "ApplyImport", DEPLOYERS, changes=True),
-    Method("Control", "GetImport", READERS),
-    Method("Control", "ListImports", READERS),
-    Method("Control", "DeleteImport", DEPLOYERS, changes=True),
-    Method("Control", "ApplyAdmissionPolicy", USERS, changes=True),
-    Method("Control", "GetAdmissionPolicy", READERS),
-    Method("Control", "ListAdmissionPolicies", READERS),
-    Method("Control", "DeleteAdmissionPolicy", USERS, changes=True),
-    Method("Control", "ApplyRanking", DEPLOYERS, changes=True),
-    Method("Control", "GetRanking", READERS),
-    Method("Control", "ListRankings", READERS),
-    Method("Control", "DeleteRanking", DEPLOYERS, changes=True),
-    Method("Control", "ApplyCustomResourceDefinition", USERS, changes=True),
-    Method("Control", "GetCustomResourceDefinition", READERS),
-    Method("Control", "ListCustomResourceDefinitions", READERS),
-    Method("Control", "DeleteCustomResourceDefinition", USERS, changes=True),
-    Method("Control", "ApplyCustomResource", DEPLOYERS, changes=True),
-    Method("Control", "GetCustomResource", READERS),
-    Method("Control", "ListCustomResources", READERS),
-    Method("Control", "DeleteCustomResource", DEPLOYERS, changes=True),
     Method("Control", "WatchCustomResources", READERS),
     # These two also require a credential that controls the kind.
     Method("Control", "SetCustomResourceStatus", DEPLOYERS, changes=True),
     Method("Control", "FinishCustomResourceDeletion", DEPLOYERS, changes=True),
     Method("Control", "InvitePeer", USERS, changes=True),
     Method("Control", "AcceptPeering", USERS, changes=True),
-    Method("Control", "GetPeering", READERS),
-    Method("Control", "ListPeerings", READERS),
     Method("Control", "PausePeering", USERS, changes=True),
     Method("Control", "ResumePeering", USERS, changes=True),
-    Method("Control", "DeletePeering", USERS, changes=True),
-    Method("Control", "ApplyNode", USERS, changes=True),
-    Method("Control", "GetNode", READERS | {BACKUP}),
-    Method("Control", "ListNodes", READERS | {BACKUP}),
-    Method("Control", "DeleteNode", USERS, changes=True),
     Method("Control", "CheckNodes", USERS, changes=True),
     Method("Control", "ListImages", READERS),
     Method("Control", "PruneImages", USERS, changes=True),

@@ -95,7 +95,7 @@ def wait_and_report(options: Options, client: "Client", applied: Sequence[Servic
             views.append(view)
     print_route_problems(options, client, applied)
     if options.output != "table":
-        return common.show_data(options, [service_reports.service(view) for view in views])
+        return common.show_data(options, [service_reports.report(view) for view in views])
     for each, view in zip(applied, views, strict=True):
         result = result_status(each)
         live = view.rollout if view.rollout and view.rollout.rollout.live else None

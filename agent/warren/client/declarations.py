@@ -5,13 +5,14 @@ The CLI and the Ansible modules share this code.
 """
 
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from warren.client import stacks, volumes
+from warren.client import objects, stacks, volumes
 from warren.client.answers import DeclarationApplied
+from warren.model import kinds
 from warren.model.declarations import PrunedObject, name_of
 from warren.model.errors import Conflict, FailedPrecondition, WarrenError
 from warren.model.provenance import ObjectKind, Provenance
@@ -48,19 +49,8 @@ class Outcome:
 
 def outcomes(applied: DeclarationApplied) -> Iterator[Outcome]:
     """Yields the result for each object, services first."""
-    answers: tuple[tuple[ObjectKind, Sequence[Any]], ...] = (
-        (ObjectKind.SERVICE, applied.services),
-        (ObjectKind.ROUTE, applied.routes),
-        (ObjectKind.IMPORT, applied.imports),
-        (ObjectKind.SECRET, applied.secrets),
-        (ObjectKind.CONFIG, applied.configs),
-        (ObjectKind.VOLUME, applied.volumes),
-        (ObjectKind.ADMISSION_POLICY, applied.admission_policies),
-        (ObjectKind.CUSTOM_RESOURCE_DEFINITION, applied.custom_resource_definitions),
-        (ObjectKind.CUSTOM_RESOURCE, applied.custom_resources),
-        (ObjectKind.NODE, applied.nodes),
-        (ObjectKind.CLUSTER, () if applied.cluster is None else (applied.cluster,)),
-    )
+    answers = [(kind.key, getattr(applied, kind.section)) for kind in kinds.DECLARED]
+    answers.append((ObjectKind.CLUSTER, () if applied.cluster is None else (applied.cluster,)))
     for kind, found in answers:
         for answer in found:
             name = name_of(answer.after)
@@ -200,18 +190,13 @@ def remove_late(
     """
     stacks.wait_gone(client, pruned, timeout=timeout)
     deadline = time.monotonic() + timeout.total_seconds()
-    removals: dict[ObjectKind, Callable[..., bool]] = {
-        ObjectKind.SECRET: client.delete_secret,
-        ObjectKind.CONFIG: client.delete_config,
-        ObjectKind.VOLUME: client.delete_volume,
-        ObjectKind.CUSTOM_RESOURCE_DEFINITION: client.delete_custom_resource_definition,
-    }
     done = []
     for each in pruned:
         why: WarrenError | None = None
         while each.later:
             try:
-                removals[each.key.kind](each.key.name, expected_version=each.version)
+                kind = kinds.BY_KEY[each.key.kind]
+                objects.delete(client, kind, each.key.name, expected_version=each.version)
                 each = replace(each, later=False)
             except FailedPrecondition as error:
                 why = error

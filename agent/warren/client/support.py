@@ -18,24 +18,18 @@ from pathlib import Path
 from typing import Any
 
 import warren
-from warren import config
-from warren.client import daemon_pages, redaction
+from warren import config, reports
+from warren.client import daemon_pages, objects, redaction
 from warren.client.client import Client
+from warren.model import kinds
 from warren.model.errors import AlreadyExists, FailedPrecondition, WarrenError
+from warren.model.kinds import Kind
 from warren.reports import (
-    admission_reports,
     change_reports,
     cluster_reports,
     custom_resource_reports,
-    file_reports,
-    import_reports,
-    node_reports,
-    peering_reports,
-    ranking_reports,
     rollout_reports,
-    route_reports,
     service_reports,
-    volume_reports,
 )
 
 LOG_LINES_MAX = 50_000
@@ -69,20 +63,6 @@ class Bundle:
     size_bytes: int
     missing: Mapping[str, str]
     """The parts that could not be collected, each with the reason."""
-
-
-def _services(source: Source) -> Any:
-    views = source.client.list_services(stale=True)
-    return [
-        {**service_reports.service(view), "tasks": service_reports.tasks(view)} for view in views
-    ]
-
-
-def _configs(source: Source) -> Any:
-    return [
-        {key: value for key, value in file_reports.config(view).items() if key != "data"}
-        for view in source.client.list_configs(stale=True)
-    ]
 
 
 def _audit(source: Source) -> str:
@@ -123,6 +103,37 @@ def _journal(source: Source) -> str:
     return done.stdout
 
 
+_OMITTED = {
+    kinds.SERVICE: "the values of env, args, command and labels",
+    kinds.SECRET: "values",
+    kinds.CONFIG: "contents",
+    kinds.VOLUME: "their options",
+    kinds.CUSTOM_RESOURCE: "their specs and data",
+    kinds.PEERING: "credentials",
+}
+
+
+def _part_of(kind: Kind) -> Part:
+    about = kind.section.replace("_", " ")
+    return Part(
+        name=f"cluster/{kind.collection}.json",
+        about=f"{about}, without {_OMITTED[kind]}" if kind in _OMITTED else about,
+        make=lambda source: [
+            _report(kind, view) for view in objects.list_all(source.client, kind, stale=True)
+        ],
+    )
+
+
+def _report(kind: Kind, view: Any) -> dict[str, Any]:
+    if kind is kinds.CUSTOM_RESOURCE:
+        return custom_resource_reports.without_data(view)
+    found = reports.of_kind(kind)(view)
+    if kind is kinds.SERVICE:
+        found["tasks"] = service_reports.tasks(view)
+    found.pop("data", None)
+    return found
+
+
 PARTS = (
     Part(
         name="cluster/info.json",
@@ -136,90 +147,13 @@ PARTS = (
         about="the status of the storage engine, without credentials",
         make=lambda source: cluster_reports.store(source.client.get_store()),
     ),
-    Part(
-        name="cluster/nodes.json",
-        about="nodes, with their versions and state",
-        make=lambda source: [node_reports.node(v) for v in source.client.list_nodes(stale=True)],
-    ),
-    Part(
-        name="cluster/services.json",
-        about="services and their tasks, without the values of env, args, command and labels",
-        make=_services,
-    ),
+    *map(_part_of, kinds.KINDS),
     Part(
         name="cluster/rollouts.json",
         about="the latest rollouts",
         make=lambda source: [
             rollout_reports.rollout(v) for v in source.client.list_rollouts(stale=True)
         ],
-    ),
-    Part(
-        name="cluster/volumes.json",
-        about="volumes, without their options",
-        make=lambda source: [
-            volume_reports.volume(v) for v in source.client.list_volumes(stale=True)
-        ],
-    ),
-    Part(
-        name="cluster/routes.json",
-        about="ingress routes",
-        make=lambda source: [route_reports.route(v) for v in source.client.list_routes(stale=True)],
-    ),
-    Part(
-        name="cluster/peerings.json",
-        about="peer clusters, with their links and catalogs, without credentials",
-        make=lambda source: [
-            peering_reports.peering(v) for v in source.client.list_peerings(stale=True)
-        ],
-    ),
-    Part(
-        name="cluster/imports.json",
-        about="services that are imported from peered clusters",
-        make=lambda source: list(
-            map(import_reports.report, source.client.list_imports(stale=True))
-        ),
-    ),
-    Part(
-        name="cluster/admission-policies.json",
-        about="admission policies",
-        make=lambda source: list(
-            map(admission_reports.report, source.client.list_admission_policies(stale=True))
-        ),
-    ),
-    Part(
-        name="cluster/custom-resource-definitions.json",
-        about="custom resource definitions",
-        make=lambda source: [
-            custom_resource_reports.definition(view)
-            for view in source.client.list_custom_resource_definitions(stale=True)
-        ],
-    ),
-    Part(
-        name="cluster/custom-resources.json",
-        about="names and states of custom resources, without their specs and data",
-        make=lambda source: [
-            custom_resource_reports.without_data(each)
-            for each in source.client.list_custom_resources(stale=True)
-        ],
-    ),
-    Part(
-        name="cluster/rankings.json",
-        about="node rankings of custom schedulers",
-        make=lambda source: list(
-            map(ranking_reports.report, source.client.list_rankings(stale=True))
-        ),
-    ),
-    Part(
-        name="cluster/secrets.json",
-        about="names and versions of secrets, without values",
-        make=lambda source: [
-            file_reports.secret(v) for v in source.client.list_secrets(stale=True)
-        ],
-    ),
-    Part(
-        name="cluster/configs.json",
-        about="names and versions of configs, without contents",
-        make=_configs,
     ),
     Part(
         name="cluster/events.json",

@@ -26,7 +26,7 @@ from warren.manager.api.configs import ConfigsApi
 from warren.manager.api.custom_resource_definitions import CustomResourceDefinitionsApi
 from warren.manager.api.custom_resource_statuses import CustomResourceStatusesApi
 from warren.manager.api.custom_resources import CustomResourcesApi
-from warren.manager.api.declarations import DeclarationsApi, ResourceApis
+from warren.manager.api.declarations import DeclarationsApi
 from warren.manager.api.events import EventsApi
 from warren.manager.api.identities import IdentitiesApi
 from warren.manager.api.images import ImagesApi
@@ -68,6 +68,7 @@ from warren.manager.workers.convergence import ConvergenceTracker
 from warren.manager.workers.dispatcher import Dispatcher
 from warren.manager.workers.image_inspector import ImageInspector
 from warren.manager.workers.sessions import Sessions
+from warren.model.provenance import ObjectKind
 
 SHARED_HANDLERS = {
     "ExecStreamAsUser": "ExecStream",
@@ -95,36 +96,26 @@ def api_handlers(
 ) -> dict[str, RpcHandler]:
     """Returns the handlers of all services except the streams, keyed by full method name."""
     streams = streams or StreamRelays(context, sessions)
-    parts = ResourceApis(
-        secrets=SecretsApi(context),
-        configs=ConfigsApi(context),
-        volumes=VolumesApi(context, sessions),
-        nodes=NodesApi(context, sessions, prepuller),
-        cluster=ClusterApi(
+    declared = {
+        ObjectKind.SECRET: SecretsApi(context),
+        ObjectKind.CONFIG: ConfigsApi(context),
+        ObjectKind.VOLUME: VolumesApi(context, sessions),
+        ObjectKind.NODE: NodesApi(context, sessions, prepuller),
+        ObjectKind.CLUSTER: ClusterApi(
             context, query_member, sessions.ca_followed, silence, sessions.identity_reports
         ),
-        services=ServicesApi(
+        ObjectKind.SERVICE: ServicesApi(
             context, convergence, ImageInspector(sessions, context.now), autoscale_status, prepuller
         ),
-        routes=RoutesApi(context, sessions),
-        imports=ImportsApi(context),
-        custom_resource_definitions=CustomResourceDefinitionsApi(context),
-        custom_resources=CustomResourcesApi(context),
-        admission_policies=AdmissionPoliciesApi(context),
-    )
+        ObjectKind.IMPORT: ImportsApi(context),
+        ObjectKind.ROUTE: RoutesApi(context, sessions),
+        ObjectKind.CUSTOM_RESOURCE_DEFINITION: CustomResourceDefinitionsApi(context),
+        ObjectKind.CUSTOM_RESOURCE: CustomResourcesApi(context),
+        ObjectKind.ADMISSION_POLICY: AdmissionPoliciesApi(context),
+    }
     registry: dict[str, RpcHandler] = {}
     apis = (
-        parts.secrets,
-        parts.configs,
-        parts.volumes,
-        parts.nodes,
-        parts.cluster,
-        parts.services,
-        parts.routes,
-        parts.imports,
-        parts.admission_policies,
-        parts.custom_resource_definitions,
-        parts.custom_resources,
+        *declared.values(),
         AccessesApi(context),
         AuditApi(context),
         AutolockApi(context, query_member, unlock_member),
@@ -133,7 +124,7 @@ def api_handlers(
         CertificatesApi(context),
         CustomResourceStatusesApi(context),
         ConditionalWritesApi(context, registry),
-        DeclarationsApi(context, parts),
+        DeclarationsApi(context, declared),
         EventsApi(context, event_log or EventLog(context)),
         IdentitiesApi(context, sessions),
         ImagesApi(context, sessions),

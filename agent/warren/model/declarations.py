@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 from typing import Annotated, Any, Generic, TypeVar
 
-from warren.model import builds, manifest, update_overrides
+from warren.model import builds, kinds, manifest, update_overrides
 from warren.model.admission import AdmissionPolicySpec
 from warren.model.builds import DeclaredBuild
 from warren.model.clusters import ClusterSpec
@@ -19,6 +19,7 @@ from warren.model.constraints import DNS_LABEL, ONE_LINE
 from warren.model.custom_resources import CustomResourceDefinitionSpec, CustomResourceSpec, key_of
 from warren.model.errors import InvalidInput
 from warren.model.imports import ImportSpec
+from warren.model.kinds import Kind
 from warren.model.nodes import NodeSpec
 from warren.model.provenance import ObjectKey
 from warren.model.routes import NamedRoute
@@ -32,18 +33,7 @@ Read = Callable[[str], bytes]
 
 Sections = Mapping[str, Sequence[Any]]
 
-LISTS = (
-    "services",
-    "routes",
-    "imports",
-    "secrets",
-    "configs",
-    "volumes",
-    "nodes",
-    "admission_policies",
-    "custom_resource_definitions",
-    "custom_resources",
-)
+LISTS = tuple(kind.section for kind in kinds.DECLARED)
 """The fields of a `Declaration`, and of its API request, that are lists of objects."""
 
 
@@ -166,18 +156,11 @@ class _RegistryManifest:
 
 
 MANIFESTS: Mapping[str, type] = {
-    "services": ServiceSpec,
-    "routes": NamedRoute,
-    "imports": ImportSpec,
+    **{kind.section: kind.spec for kind in kinds.DECLARED},
     "secrets": _SecretManifest,
     "configs": _ConfigManifest,
-    "volumes": VolumeSpec,
     "certificates": _CertificateManifest,
     "registries": _RegistryManifest,
-    "admission_policies": AdmissionPolicySpec,
-    "custom_resource_definitions": CustomResourceDefinitionSpec,
-    "custom_resources": CustomResourceSpec,
-    "nodes": NodeSpec,
     "cluster": ClusterSpec,
 }
 """The type that each section's manifests are parsed into, before referenced files are read."""
@@ -193,33 +176,45 @@ def parse(sections: Sections, read: Read) -> Declaration:
     Raises InvalidInput for the first manifest that is invalid or duplicated.
     """
     found: dict[str, Sequence[Any]] = {name: sections.get(name, ()) for name in SECTIONS}
-    secrets = [_secret(each, read) for each in found["secrets"]]
-    secrets += [_certificate(each, read) for each in found["certificates"]]
-    secrets += [_registry(each) for each in found["registries"]]
     if len(found["cluster"]) > 1:
         raise InvalidInput("is declared more than once", path="cluster")
     services = [builds.split(each) for each in found["services"]]
+    found["services"] = [data for data, _ in services]
+    lists: dict[str, Any] = {
+        kind.section: tuple(parse_one(kind, each, read) for each in found[kind.section])
+        for kind in kinds.DECLARED
+    }
+    lists["secrets"] += tuple(_certificate(each, read) for each in found["certificates"])
+    lists["secrets"] += tuple(map(_registry, found["registries"]))
     declaration = Declaration(
-        services=tuple(_service(data) for data, _ in services),
+        **lists,
         builds=tuple(each for _, declared in services for each in declared),
-        routes=_parse_each(found["routes"], manifest.parse_route),
-        imports=_parse_each(found["imports"], manifest.parse_import),
-        secrets=tuple(secrets),
-        configs=tuple(_config(each, read) for each in found["configs"]),
-        volumes=_parse_each(found["volumes"], manifest.parse_volume),
-        nodes=_parse_each(found["nodes"], manifest.parse_node),
-        admission_policies=_parse_each(
-            found["admission_policies"], manifest.parse_admission_policy
+        cluster=next(
+            (Declared(spec=s, fields=f) for s, f in map(manifest.parse_cluster, found["cluster"])),
+            None,
         ),
-        custom_resource_definitions=_parse_each(
-            found["custom_resource_definitions"], manifest.parse_custom_resource_definition
-        ),
-        custom_resources=_parse_each(found["custom_resources"], manifest.parse_custom_resource),
-        cluster=next(iter(_parse_each(found["cluster"], manifest.parse_cluster)), None),
     )
     for name in LISTS:
         _require_unique(name_of(each.spec) for each in getattr(declaration, name))
     return declaration
+
+
+def parse_one(kind: Kind, data: Any, read: Read) -> Declared[Any]:
+    """Parses the manifest of one object. It may omit any field but the name."""
+    match kind:
+        case kinds.SERVICE:
+            return _service(data)
+        case kinds.SECRET:
+            return _secret(data, read)
+        case kinds.CONFIG:
+            return _config(data, read)
+        case kinds.ROUTE:
+            spec, given = manifest.parse_route(data, partial=True)
+        case _ if own := getattr(manifest, f"parse_{kind.field}", None):
+            spec, given = own(data)
+        case _:
+            spec, given = manifest.parse(kind.spec, data, kind.field)
+    return Declared(spec=spec, fields=given)
 
 
 def name_of(named: Any) -> str:
@@ -234,13 +229,6 @@ def _require_unique(names: Iterable[str]) -> None:
         if name in seen:
             raise InvalidInput("is declared more than once", path=f"{name}.name")
         seen.add(name)
-
-
-def _parse_each(
-    found: Sequence[Any], read: Callable[[Any], tuple[S, tuple[str, ...]]]
-) -> tuple[Declared[S], ...]:
-    parsed = map(read, found)
-    return tuple(Declared(spec=spec, fields=given) for spec, given in parsed)
 
 
 def _service(data: Any) -> Declared[ServiceSpec]:

@@ -23,6 +23,7 @@ from typing import (
     NewType,
     TypeVar,
     Union,
+    cast,
     get_args,
     get_origin,
     get_type_hints,
@@ -76,10 +77,15 @@ def parse_service(data: object, *, partial: bool = False) -> tuple[ServiceSpec, 
     A key with a null value counts as present and has its default. With `partial`, which is for
     updating an existing service, the image may be missing; it is then an empty string.
     """
-    if partial and isinstance(data, Mapping) and "image" not in data:
-        spec, fields_given = parse(ServiceSpec, {**data, "image": "none"}, "service")
-        return replace(spec, image=""), tuple(name for name in fields_given if name != "image")
-    return parse(ServiceSpec, data, "service")
+    return _parse_without("image" if partial else "", ServiceSpec, data, "service")
+
+
+def _parse_without(key: str, kind: type[T], data: object, noun: str) -> tuple[T, tuple[str, ...]]:
+    """Parses a manifest that may omit this required key, which the cluster then checks."""
+    if not key or not isinstance(data, Mapping) or key in data:
+        return parse(kind, data, noun)
+    spec, given = parse(kind, {**data, key: "none"}, noun)
+    return replace(cast(Any, spec), **{key: ""}), tuple(name for name in given if name != key)
 
 
 def parse_node(data: object) -> tuple[NodeSpec, tuple[str, ...]]:
@@ -107,9 +113,9 @@ def parse_volume(data: object) -> tuple[VolumeSpec, tuple[str, ...]]:
     return parse(VolumeSpec, data, "volume")
 
 
-def parse_route(data: object) -> tuple[NamedRoute, tuple[str, ...]]:
-    """Returns the standalone route and the keys present in `data`."""
-    return parse(NamedRoute, data, "route")
+def parse_route(data: object, *, partial: bool = False) -> tuple[NamedRoute, tuple[str, ...]]:
+    """Returns the standalone route and the keys present in `data`. `partial` allows no host."""
+    return _parse_without("host" if partial else "", NamedRoute, data, "route")
 
 
 def parse_import(data: object) -> tuple[ImportSpec, tuple[str, ...]]:

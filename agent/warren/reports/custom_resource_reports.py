@@ -1,27 +1,13 @@
-"""Converts custom resources and their definitions to plain data.
-
-The CLI, the Ansible modules and the REST API share this code.
-"""
+"""Converts custom resources to plain data."""
 
 from typing import Any
 
 from warren.model import manifest, units
-from warren.model.custom_resources import CustomResource, CustomResourceDefinitionView
+from warren.model.custom_resources import CustomResource
 from warren.model.provenance import Provenance
 
 
-def definition(view: CustomResourceDefinitionView) -> dict[str, Any]:
-    """Returns a definition with the number of its objects."""
-    return {
-        **manifest.to_dict(view.spec),
-        "resources": view.resources,
-        "owner": (view.provenance or Provenance()).owner,
-        "version": view.version,
-        "expected_version": view.version,
-    }
-
-
-def resource(found: CustomResource) -> dict[str, Any]:
+def report(found: CustomResource) -> dict[str, Any]:
     """Returns an object with its status. `ready` is false while the status is outdated."""
     return {
         "key": found.spec.key,
@@ -40,9 +26,9 @@ def resource(found: CustomResource) -> dict[str, Any]:
 
 def without_data(found: CustomResource) -> dict[str, Any]:
     """Returns an object without its spec and the data of its status, which may hold credentials."""
-    report = resource(found)
-    del report["spec"], report["status"]["data"]
-    return report
+    data = report(found)
+    del data["spec"], data["status"]["data"]
+    return data
 
 
 def state_of(found: CustomResource) -> str:

@@ -11,7 +11,7 @@ from warren.model.views import (
 )
 
 
-def node(view: NodeView) -> dict[str, Any]:
+def report(view: NodeView) -> dict[str, Any]:
     """Returns a node's spec, status, host description and workload."""
     value = view.node
     silent_since = value.status.silent_since

@@ -9,7 +9,7 @@ from warren.model.peerings import LinkView, PeeringChange, PeeringView
 from warren.model.secrets import FileKind
 
 
-def peering(view: PeeringView) -> dict[str, Any]:
+def report(view: PeeringView) -> dict[str, Any]:
     """Returns a peering with its links and the peer's catalog."""
     return {
         "name": view.spec.name,

@@ -7,7 +7,7 @@ from warren.model.certificates import CertificateView
 from warren.model.route_views import RouteView
 
 
-def route(view: RouteView) -> dict[str, Any]:
+def report(view: RouteView) -> dict[str, Any]:
     """Returns a route with its certificate state and any problems."""
     return {
         **manifest.to_dict(view.spec),

@@ -16,7 +16,7 @@ from warren.reports import job_results, stack_reports
 from warren.reports.node_reports import public_address
 
 
-def service(view: ServiceView, *, share_defaults: bool = False) -> dict[str, Any]:
+def report(view: ServiceView, *, share_defaults: bool = False) -> dict[str, Any]:
     """Returns a service's full spec, version, revision and status, and what `hardened` adds.
 
     `share_defaults` is faster, with the restrictions of `manifest.to_shared_dict`.

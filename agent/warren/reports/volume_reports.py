@@ -9,7 +9,7 @@ from warren.model.views import (
 from warren.model.volume_moves import VolumeMove
 
 
-def volume(view: VolumeView) -> dict[str, Any]:
+def report(view: VolumeView) -> dict[str, Any]:
     """Returns a volume with its location and the services and tasks that use it."""
     volume, usage = view.volume, view.usage
     return {

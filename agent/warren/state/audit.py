@@ -17,25 +17,17 @@ from warren.model.rollouts import RolloutState
 from warren.model.secrets import VersionedConfig, VersionedSecret
 from warren.model.services import Service
 from warren.state import commands as c
-from warren.state import provenances
+from warren.state import kind_commands, provenances
 from warren.state.cluster import ClusterState
 
 _ACTIONS: Mapping[type, tuple[str, str, str]] = {
-    c.RemoveService: ("removed", "service", "name"),
-    c.RemoveSecret: ("removed", "secret", "name"),
-    c.RemoveConfig: ("removed", "config", "name"),
-    c.RemoveVolume: ("removed", "volume", "name"),
     c.HoldVolume: ("held", "volume", "name"),
     c.ResumeVolume: ("resumed", "volume", "name"),
     c.BeginVolumeMove: ("requested a move of", "volume", "name"),
     c.CancelVolumeMove: ("canceled the move of", "volume", "name"),
     c.PutImage: ("pushed", "image", "reference"),
     c.RemoveImage: ("removed", "image", "reference"),
-    c.RemoveRoute: ("removed", "route", "name"),
-    c.RemoveImport: ("removed", "import", "name"),
-    c.RemoveAdmissionPolicy: ("removed", "admission-policy", "name"),
     c.RemoveRanking: ("removed", "ranking", "name"),
-    c.RemoveCustomResourceDefinition: ("removed", "custom-resource-definition", "name"),
     c.FinishCustomResourceDeletion: ("finished the deletion of", "custom-resource", "key"),
     c.AddNode: ("joined", "node", "node.spec.name"),
     c.RenameNode: ("renamed", "node", "node_id"),
@@ -124,6 +116,8 @@ def _change(
         did = "requested the deletion of" if command.key in after.custom_resources else "removed"
         did = "forced the deletion of" if command.force else did
         return {"object": f"custom-resource {command.key}", "did": did}
+    if (removed := kind_commands.removed_key(command)) is not None:
+        return {"object": f"{removed.kind.value} {removed.name}", "did": "removed"}
     if type(command) not in _ACTIONS:
         return None
     action, kind, place = _ACTIONS[type(command)]

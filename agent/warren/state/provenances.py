@@ -4,62 +4,34 @@ The functions are pure. `apply` uses them to record provenance, and `core/` to f
 objects.
 """
 
-from collections.abc import Mapping
 from datetime import datetime
-from typing import Any
+from typing import Any, cast
 
+from warren.model import kinds
 from warren.model.provenance import ObjectKey, ObjectKind, Provenance
 from warren.model.records import replace
 from warren.model.secrets import VersionedConfig, VersionedSecret
 from warren.model.services import Service
 from warren.state import commands as c
-from warren.state import maps
+from warren.state import kind_commands, maps
 from warren.state.cluster import ClusterState
-
-STATE_FIELDS: Mapping[ObjectKind, str] = {
-    ObjectKind.SERVICE: "services",
-    ObjectKind.SECRET: "secrets",
-    ObjectKind.CONFIG: "configs",
-    ObjectKind.VOLUME: "volumes",
-    ObjectKind.ROUTE: "routes",
-    ObjectKind.IMPORT: "imports",
-    ObjectKind.ADMISSION_POLICY: "admission_policies",
-    ObjectKind.CUSTOM_RESOURCE_DEFINITION: "custom_resource_definitions",
-    ObjectKind.CUSTOM_RESOURCE: "custom_resources",
-    ObjectKind.NODE: "nodes",
-}
-"""The `ClusterState` field that holds each kind of object. The cluster itself is in no mapping."""
-
 
 SYSTEM_USER = "the cluster"
 """The user name that is recorded for automatic changes. It is stored, so it must not change."""
 
 
-def target_of(command: c.Command) -> ObjectKey | None:  # noqa: C901 - one case per command
+def target_of(command: c.Command) -> ObjectKey | None:
     """Returns the key of the object whose declaration the command may change."""
+    if (kind := kind_commands.PUTS.get(type(command))) is not None:
+        spec = cast(Any, command).spec
+        return ObjectKey(kind=kind.key, name=getattr(spec, "key", spec.name))
     match command:
-        case c.PutService() | c.StartRollout():
+        case c.StartRollout():
             return ObjectKey(kind=ObjectKind.SERVICE, name=command.spec.name)
         case c.SetRollout():
             return ObjectKey(kind=ObjectKind.SERVICE, name=command.service)
-        case c.PutSecret():
-            return ObjectKey(kind=ObjectKind.SECRET, name=command.spec.name)
-        case c.PutConfig():
-            return ObjectKey(kind=ObjectKind.CONFIG, name=command.spec.name)
-        case c.PutVolume():
-            return ObjectKey(kind=ObjectKind.VOLUME, name=command.spec.name)
         case c.ReleaseVolume():
             return ObjectKey(kind=ObjectKind.VOLUME, name=command.name)
-        case c.PutRoute():
-            return ObjectKey(kind=ObjectKind.ROUTE, name=command.spec.name)
-        case c.PutImport():
-            return ObjectKey(kind=ObjectKind.IMPORT, name=command.spec.name)
-        case c.PutAdmissionPolicy():
-            return ObjectKey(kind=ObjectKind.ADMISSION_POLICY, name=command.spec.name)
-        case c.PutCustomResourceDefinition():
-            return ObjectKey(kind=ObjectKind.CUSTOM_RESOURCE_DEFINITION, name=command.spec.name)
-        case c.PutCustomResource():
-            return ObjectKey(kind=ObjectKind.CUSTOM_RESOURCE, name=command.spec.key)
         case c.PutNodeSpec():
             return ObjectKey(kind=ObjectKind.NODE, name=command.node_id)
         case c.PutClusterSpec():
@@ -72,7 +44,7 @@ def stored(state: ClusterState, key: ObjectKey) -> Any:
     """Returns the object with this key, or None."""
     if key.kind is ObjectKind.CLUSTER:
         return state.cluster
-    return getattr(state, STATE_FIELDS[key.kind]).get(key.name)
+    return getattr(state, kinds.BY_KEY[key.kind].section).get(key.name)
 
 
 def provenance_of(state: ClusterState, key: ObjectKey) -> Provenance | None:
@@ -138,6 +110,6 @@ def _with_provenance(state: ClusterState, key: ObjectKey, provenance: Provenance
     result = replace(stored(state, key), provenance=provenance)
     if key.kind is ObjectKind.CLUSTER:
         return replace(state, cluster=result)
-    name = STATE_FIELDS[key.kind]
+    name = kinds.BY_KEY[key.kind].section
     changed: dict[str, Any] = {name: maps.put(getattr(state, name), key.name, result)}
     return replace(state, **changed)

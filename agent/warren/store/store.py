@@ -14,6 +14,7 @@ from datetime import timedelta
 from typing import Any
 
 from warren.api import convert, status, warren_pb2
+from warren.model import kinds
 from warren.model.errors import DeadlineExceeded, OutcomeUnknown, upgrade_needed
 from warren.state import apply, maps, versions
 from warren.state.cluster import ClusterState
@@ -38,25 +39,7 @@ _LARGE_VALUES = (
     "custom_resource_definitions",
     "custom_resources",
 )
-_MAPS = (
-    "nodes",
-    "services",
-    "tasks",
-    "tokens",
-    "secrets",
-    "configs",
-    "volumes",
-    "accesses",
-    "leases",
-    "routes",
-    "certificates",
-    "peerings",
-    "imports",
-    "rankings",
-    "admission_policies",
-    "custom_resource_definitions",
-    "custom_resources",
-)
+_MAPS = ("tasks", "tokens", "accesses", "leases", "certificates", *(k.section for k in kinds.KINDS))
 """The fields of a state that grow with the cluster."""
 PROPOSE_TIMEOUT = timedelta(seconds=10)
 BARRIER_TIMEOUT = timedelta(seconds=5)

@@ -61,7 +61,7 @@ def results_of(
 def _result(module: WarrenModule, client: Client, applied: RouteApplied) -> dict[str, Any]:
     name = applied.after.name
     try:
-        found = route_reports.route(client.get_route(name))
+        found = route_reports.report(client.get_route(name))
     except NotFound:
         found = {}
     if applied.changed and not module.check_mode:

@@ -18,7 +18,7 @@ try:
     from warren.client.readiness import imported_files
     from warren.model.errors import InvalidInput, NotFound
     from warren.model.manifest import parse_config, parse_secret
-    from warren.reports import change_reports, file_reports
+    from warren.reports import change_reports, config_reports, secret_reports
 except ImportError as error:
     imports.failed(error)
 
@@ -102,7 +102,7 @@ def config_diff(applied: ConfigApplied) -> dict[str, str]:
 def current_secret(client: Client, name: str) -> dict[str, Any]:
     """Returns the secret's metadata, or an empty dictionary if it does not exist."""
     try:
-        return file_reports.secret(client.get_secret(name))
+        return secret_reports.report(client.get_secret(name))
     except NotFound:
         return {}
 
@@ -110,7 +110,7 @@ def current_secret(client: Client, name: str) -> dict[str, Any]:
 def current_config(client: Client, name: str) -> dict[str, Any]:
     """Returns the config, or an empty dictionary if it does not exist."""
     try:
-        return file_reports.config(client.get_config(name))
+        return config_reports.report(client.get_config(name))
     except NotFound:
         return {}
 

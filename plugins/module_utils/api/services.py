@@ -154,11 +154,11 @@ def _current(
     spec = view.service.spec
     own = [each for each in routes if _is_inline_route(each, spec)] if spec.routes else []
     return {
-        "service": service_reports.service(view),
+        "service": service_reports.report(view),
         "tasks": service_reports.tasks(view),
         "rollout": rollout_reports.rollout(view.rollout) if view.rollout is not None else {},
         "endpoints": service_reports.endpoints(view, nodes),
-        "routes": [route_reports.route(each) for each in own],
+        "routes": [route_reports.report(each) for each in own],
     }
 
 

@@ -134,7 +134,7 @@ def _result(module: WarrenModule, client: Client, **result: Any) -> dict[str, An
     header = f"volume {name}"
     result["diff"] = {"before_header": header, "after_header": header, **result["diff"]}
     try:
-        found = volume_reports.volume(client.get_volume(name))
+        found = volume_reports.report(client.get_volume(name))
     except NotFound:
         found = {}
     return {**result, "volume": found}

@@ -101,10 +101,10 @@ def test_a_watch_and_the_schema_survive_the_loss_of_the_leader(client, declarati
     def restarted_manager_has_them():
         command = "warren custom-resource ls database --stale -o json 2>/dev/null || echo []"
         listed = json.loads(on_host(old, command))
-        return listed == list(map(custom_resource_reports.resource, resumed.resources))
+        return listed == list(map(custom_resource_reports.report, resumed.resources))
 
     assert (first.reset, len(first.resources)) == (True, 41)
     assert (resumed.reset, len(resumed.resources)) == (True, 40)
-    assert custom_resource_reports.resource(resumed.resources[0])["spec"] == large
+    assert custom_resource_reports.report(resumed.resources[0])["spec"] == large
     assert refused.value.stderr == "warren: database/empty.spec.engine: is required\n"
     wait_until(restarted_manager_has_them, seconds=30)

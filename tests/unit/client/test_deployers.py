@@ -16,11 +16,12 @@ from warren.client.client import Client, connect
 from warren.compose import populate
 from warren.core.admission import permissions
 from warren.core.declarations import owners as decisions
-from warren.model import declarations, manifest
+from warren.model import declarations, kinds, manifest
 from warren.model.accesses import AccessRole
 from warren.model.declarations import Ownership
 from warren.model.errors import FailedPrecondition, PermissionDenied
 from warren.model.provenance import ObjectKey, ObjectKind
+from warren.state import kind_commands
 from warren.state.commands import PutService
 from warren.testing.builders import a_state
 
@@ -224,6 +225,6 @@ def test_no_deployer_is_issued_while_an_old_manager_remains(
 @pytest.mark.parametrize("kind", decisions.OWNED_KINDS)
 def test_the_removal_of_every_kind_is_checked(kind: ObjectKind) -> None:
     key = ObjectKey(kind=kind, name="any")
-    command = decisions.removal_command(key, datetime.now(UTC))
+    command = kind_commands.removal(kinds.BY_KEY[kind], key.name, datetime.now(UTC))
 
     assert permissions.changed_keys(a_state(), command) == (key,)

@@ -11,7 +11,7 @@ def test_a_node_report_has_the_mesh_settings_and_the_key_time() -> None:
     node = a_node("w1")
     rotated = replace(node, mesh=replace(node.mesh, key_since=NOON, seen_address="198.51.100.7"))
 
-    shown = node_reports.node(NodeView(node=rotated, leader=False, reachable=False, tasks=0))
+    shown = node_reports.report(NodeView(node=rotated, leader=False, reachable=False, tasks=0))
 
     assert shown["mesh"] == {
         "address": "10.86.0.1",

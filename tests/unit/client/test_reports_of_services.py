@@ -10,7 +10,7 @@ from warren.testing.builders import a_service
 
 def shown(**spec: Any) -> dict[str, Any]:
     status = ServiceStatus(desired=1, running=1, up_to_date=1, failing=0, converged=True)
-    return service_reports.service(ServiceView(service=a_service(**spec), status=status))
+    return service_reports.report(ServiceView(service=a_service(**spec), status=status))
 
 
 def test_a_hardened_service_reports_its_effective_settings() -> None:

@@ -1,8 +1,7 @@
 """Applies declarations, written as manifests, to a manager's handlers."""
 
-from warren.api import convert
+from warren.api import convert, declaration_requests
 from warren.client.answers import DeclarationApplied
-from warren.client.calls import declaration_calls
 from warren.manager.authorization import ROOT
 from warren.model import declarations, manifest_text
 
@@ -16,7 +15,7 @@ async def apply(kit, *, dry_run=False, **options):
         for name in declarations.SECTIONS
         if name in options
     }
-    request = declaration_calls.request_of(
+    request = declaration_requests.request_of(
         declarations.parse(sections, read=None), declarations.Ownership(**options), dry_run=dry_run
     )
     return convert.from_message(

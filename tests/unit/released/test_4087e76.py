@@ -84,7 +84,7 @@ def test_services_are_reported_as_the_release_reported_them(state):
         del service["status"]["reason"]  # Messages are not part of the contract.
 
     current = {
-        name: service_reports.service(object_views.service_view(state, name, BACKED_UP_AT))
+        name: service_reports.report(object_views.service_view(state, name, BACKED_UP_AT))
         for name in state.services
     }
 

@@ -66,7 +66,7 @@ def test_services_are_reported_as_the_release_reported_them(backup, state):
     del released["newer-api"]["status"]["autoscale"]  # Only the leader has the measurements.
 
     current = {
-        name: service_reports.service(
+        name: service_reports.report(
             object_views.service_view(state, name, backup[0].head.created_at)
         )
         for name in state.services

@@ -62,7 +62,7 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists admission policies."""
-    from warren.reports import admission_reports
+    from warren.reports import admission_policy_reports
 
     with common.client(options) as client:
         views = client.list_admission_policies(stale=options.stale)
@@ -71,24 +71,24 @@ def ls(options: Options) -> int:
             each.spec.name,
             ",".join(each.spec.kinds),
             each.spec.action.value,
-            service.truncate(admission_reports.check_of(each.spec)),
+            service.truncate(admission_policy_reports.check_of(each.spec)),
             each.webhook_problem,
         )
         for each in (view.policy for view in views)
     ]
-    return listing.show(options, list(map(admission_reports.report, views)), HEADERS, rows)
+    return listing.show(options, list(map(admission_policy_reports.report, views)), HEADERS, rows)
 
 
 def inspect(options: Options) -> int:
     """Prints the details of policies, with the existing objects that violate them."""
-    from warren.reports import admission_reports
+    from warren.reports import admission_policy_reports
 
     with common.client(options) as client:
         views = [
             client.get_admission_policy(name, stale=options.stale, violations=True)
             for name in options.policy
         ]
-    data = list(map(admission_reports.report, views))
+    data = list(map(admission_policy_reports.report, views))
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

@@ -46,21 +46,21 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists configs."""
-    from warren.reports import file_reports
+    from warren.reports import config_reports
 
     with common.client(options) as client:
         views = client.list_configs(stale=options.stale)
-    data = [{k: v for k, v in file_reports.config(view).items() if k != "data"} for view in views]
+    data = [{k: v for k, v in config_reports.report(view).items() if k != "data"} for view in views]
     return listing.show(options, data, *versioned_values.table(views))
 
 
 def inspect(options: Options) -> int:
     """Prints the details of configs."""
-    from warren.reports import file_reports
+    from warren.reports import config_reports
 
     with common.client(options) as client:
         views = [client.get_config(name, stale=options.stale) for name in options.config_name]
-    data = [file_reports.config(view) for view in views]
+    data = [config_reports.report(view) for view in views]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

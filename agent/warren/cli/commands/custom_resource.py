@@ -62,7 +62,7 @@ def ls(options: Options) -> int:
 
     with common.client(options) as client:
         found = client.list_custom_resources(options.custom_kind, stale=options.stale)
-    data = list(map(reports.resource, found))
+    data = list(map(reports.report, found))
     rows = [
         (
             each.spec.key,
@@ -83,7 +83,7 @@ def inspect(options: Options) -> int:
     keys = list(map(split_key, options.custom_resource))
     with common.client(options) as client:
         found = [client.get_custom_resource(*key, stale=options.stale) for key in keys]
-    data = list(map(custom_resource_reports.resource, found))
+    data = list(map(custom_resource_reports.report, found))
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

@@ -36,11 +36,11 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists definitions."""
-    from warren.reports import custom_resource_reports
+    from warren.reports import custom_resource_definition_reports
 
     with common.client(options) as client:
         views = client.list_custom_resource_definitions(stale=options.stale)
-    data = list(map(custom_resource_reports.definition, views))
+    data = list(map(custom_resource_definition_reports.report, views))
     rows = [
         (each["name"], "yes" if each["controlled"] else "no", str(each["resources"]), each["owner"])
         for each in data
@@ -50,14 +50,14 @@ def ls(options: Options) -> int:
 
 def inspect(options: Options) -> int:
     """Prints the details of definitions."""
-    from warren.reports import custom_resource_reports
+    from warren.reports import custom_resource_definition_reports
 
     with common.client(options) as client:
         views = [
             client.get_custom_resource_definition(kind, stale=options.stale)
             for kind in options.custom_kind
         ]
-    data = list(map(custom_resource_reports.definition, views))
+    data = list(map(custom_resource_definition_reports.report, views))
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

@@ -196,7 +196,7 @@ def ls(options: Options) -> int:
         *(("RUNTIME",) if has_portable else ()),
         "MESSAGE",
     )
-    data = [node_reports.node(view) if listing.needs_data(options) else {} for view in views]
+    data = [node_reports.report(view) if listing.needs_data(options) else {} for view in views]
     rows = [_row(view, with_runtime=has_portable, with_devices=has_devices) for view in views]
     listing.show(options, data, headers, rows)
     if options.output == "table" and not options.quiet and (hint := _refresh_hint(views)):
@@ -211,7 +211,7 @@ def inspect(options: Options) -> int:
 
     with common.client(options) as client:
         data = [
-            node_reports.node(client.get_node(name, stale=options.stale)) for name in options.node
+            node_reports.report(client.get_node(name, stale=options.stale)) for name in options.node
         ]
     return common.show_data(options, data if len(data) > 1 else data[0])
 

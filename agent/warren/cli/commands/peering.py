@@ -107,7 +107,7 @@ def invite(options: Options) -> int:
     if options.dry_run:
         return _print_change(options, name, change, "invited")
     if options.output != "table":
-        report = peering_reports.peering(change.after)
+        report = peering_reports.report(change.after)
         return common.show_data(options, {**report, "token": str(change.token)})
     print(change.token)
     common.print_stderr(
@@ -166,7 +166,7 @@ def _wait_linked(options: Options, client: "Client", name: str) -> None:
     if options.output == "table":
         print(f"{name}: connected, {_links(view)} links up")
     else:
-        common.show_data(options, peering_reports.peering(view))
+        common.show_data(options, peering_reports.report(view))
 
 
 def ls(options: Options) -> int:
@@ -175,7 +175,7 @@ def ls(options: Options) -> int:
 
     with common.client(options) as client:
         views = client.list_peerings(stale=options.stale)
-    data = [peering_reports.peering(view) for view in views]
+    data = [peering_reports.report(view) for view in views]
     return listing.show(options, data, HEADERS, [_row(view) for view in views])
 
 
@@ -202,7 +202,7 @@ def inspect(options: Options) -> int:
 
     with common.client(options) as client:
         views = [client.get_peering(name, stale=options.stale) for name in options.peering]
-    data = [peering_reports.peering(view) for view in views]
+    data = [peering_reports.report(view) for view in views]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 
@@ -238,7 +238,7 @@ def _print_change(options: Options, name: str, change: PeeringChange, verb: str)
 
     assert change.after is not None
     if options.output != "table":
-        return common.show_data(options, peering_reports.peering(change.after))
+        return common.show_data(options, peering_reports.report(change.after))
     result = verb if change.changed else f"already {'active' if verb == 'resumed' else verb}"
     print(f"{name}: {result}{' (dry run)' if options.dry_run else ''}", flush=True)
     return 0

@@ -69,7 +69,7 @@ def ls(options: Options) -> int:
     with common.client(options) as client:
         views = client.list_routes(stale=options.stale)
     return listing.show(
-        options, [route_reports.route(view) for view in views], HEADERS, rows(views)
+        options, [route_reports.report(view) for view in views], HEADERS, rows(views)
     )
 
 
@@ -101,7 +101,7 @@ def inspect(options: Options) -> int:
 
     with common.client(options) as client:
         views = [client.get_route(name, stale=options.stale) for name in options.route]
-    data = [route_reports.route(view) for view in views]
+    data = [route_reports.report(view) for view in views]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

@@ -51,22 +51,22 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def ls(options: Options) -> int:
     """Lists secrets."""
-    from warren.reports import file_reports
+    from warren.reports import secret_reports
 
     with common.client(options) as client:
         views = client.list_secrets(stale=options.stale)
     return listing.show(
-        options, [file_reports.secret(view) for view in views], *versioned_values.table(views)
+        options, [secret_reports.report(view) for view in views], *versioned_values.table(views)
     )
 
 
 def inspect(options: Options) -> int:
     """Prints the details of secrets."""
-    from warren.reports import file_reports
+    from warren.reports import secret_reports
 
     with common.client(options) as client:
         views = [client.get_secret(name, stale=options.stale) for name in options.secret_name]
-    data = [file_reports.secret(view) for view in views]
+    data = [secret_reports.report(view) for view in views]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

@@ -121,7 +121,7 @@ def show(options: Options, views: Sequence[ServiceView]) -> int:
         )
         for view in views
     ]
-    data = [service_reports.service(view) if listing.needs_data(options) else {} for view in views]
+    data = [service_reports.report(view) if listing.needs_data(options) else {} for view in views]
     headers = ("NAME", "REVISION", "TASKS", "IMAGE", "PORTS", "STATUS")
     return listing.show(options, data, headers, rows)
 
@@ -193,7 +193,7 @@ def inspect(options: Options) -> int:
     with common.client(options) as client:
         views = [client.get_service(name, stale=options.stale) for name in options.service]
     data = [
-        {**service_reports.service(view), "tasks": service_reports.tasks(view)} for view in views
+        {**service_reports.report(view), "tasks": service_reports.tasks(view)} for view in views
     ]
     return common.show_data(options, data if len(data) > 1 else data[0])
 

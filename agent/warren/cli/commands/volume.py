@@ -121,7 +121,7 @@ def ls(options: Options) -> int:
     with common.client(options) as client:
         views = client.list_volumes(stale=options.stale)
     code = listing.show(
-        options, [volume_reports.volume(view) for view in views], HEADERS, rows(views)
+        options, [volume_reports.report(view) for view in views], HEADERS, rows(views)
     )
     for view in views:
         if view.data_missing or view.volume.hold is not None or view.volume.scaled_down:
@@ -165,7 +165,7 @@ def inspect(options: Options) -> int:
 
     with common.client(options) as client:
         views = [client.get_volume(name, stale=options.stale) for name in options.volume_name]
-    data = [volume_reports.volume(view) for view in views]
+    data = [volume_reports.report(view) for view in views]
     return common.show_data(options, data if len(data) > 1 else data[0])
 
 

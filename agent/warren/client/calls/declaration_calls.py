@@ -4,9 +4,9 @@ from abc import abstractmethod
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
 
-from warren.api import convert, request_versions, warren_pb2
+from warren.api import convert, request_versions
+from warren.api.declaration_requests import request_of
 from warren.client.answers import DeclarationApplied
 from warren.client.calls.rpc import RpcCalls
 from warren.client.dry_run import dry_runs
@@ -127,58 +127,3 @@ class DeclarationCalls(RpcCalls):
             applied = [self.apply_service(spec, fields) for spec, fields in specs]
         changed = any(each.changed for each in applied)
         return DeclarationApplied(changed=changed, services=tuple(applied))
-
-
-def request_of(
-    declaration: Declaration, ownership: Ownership, *, dry_run: bool = False, foresee: bool = False
-) -> warren_pb2.ApplyDeclarationRequest:
-    """Builds the API request for a declaration."""
-    request = warren_pb2.ApplyDeclarationRequest(
-        secrets=[_request(warren_pb2.ApplySecretRequest, d) for d in declaration.secrets],
-        configs=[_request(warren_pb2.ApplyConfigRequest, d) for d in declaration.configs],
-        volumes=[_request(warren_pb2.ApplyVolumeRequest, d) for d in declaration.volumes],
-        nodes=[
-            _request(warren_pb2.ApplyNodeRequest, d, name=d.spec.name) for d in declaration.nodes
-        ],
-        services=[
-            _request(warren_pb2.ApplyServiceRequest, d, dry_run=dry_run, foresee=foresee)
-            for d in declaration.services
-        ],
-        routes=[_request(warren_pb2.ApplyRouteRequest, d) for d in declaration.routes],
-        imports=[_request(warren_pb2.ApplyImportRequest, d) for d in declaration.imports],
-        admission_policies=[
-            _request(warren_pb2.ApplyAdmissionPolicyRequest, d, foresee=foresee)
-            for d in declaration.admission_policies
-        ],
-        custom_resource_definitions=[
-            _request(warren_pb2.ApplyCustomResourceDefinitionRequest, d)
-            for d in declaration.custom_resource_definitions
-        ],
-        custom_resources=[
-            _request(warren_pb2.ApplyCustomResourceRequest, d, foresee=foresee)
-            for d in declaration.custom_resources
-        ],
-        owner=ownership.owner,
-        prune=ownership.prune,
-        prune_volumes=ownership.prune_volumes,
-        allow_empty=ownership.allow_empty,
-        take_over=ownership.take_over,
-        prune_keys=ownership.prune_keys,
-        forget_keys=ownership.forget_keys,
-        dry_run=dry_run,
-    )
-    if declaration.cluster is not None:
-        cluster = _request(warren_pb2.ApplyClusterRequest, declaration.cluster)
-        request.cluster.CopyFrom(cluster)
-    return request
-
-
-def _request(kind: Any, declared: Declared[Any], **more: Any) -> Any:
-    """Builds the request for one object from its spec, its declared fields and its value, if
-    any.
-    """
-    if declared.value is not None:
-        more["value"] = declared.value
-    if declared.update_override:
-        more["update_override"] = declared.update_override
-    return kind(spec=convert.to_message(declared.spec), fields=declared.fields, **more)

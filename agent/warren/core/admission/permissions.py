@@ -9,7 +9,7 @@ file that also declares policies or nodes, as long as they stay the same.
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from warren.model import containers
+from warren.model import containers, kinds
 from warren.model.errors import PermissionDenied
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.pushed_images import pushed_name
@@ -17,37 +17,18 @@ from warren.model.secrets import FileKind
 from warren.model.services import ServiceSpec, TaskTemplate
 from warren.model.volumes import MountKind, MountSpec
 from warren.state import commands as c
-from warren.state import mounts, provenances, references
+from warren.state import kind_commands, mounts, provenances, references
 from warren.state.cluster import ClusterState
 
-DEPLOYER_KINDS = frozenset(
-    {
-        ObjectKind.SERVICE,
-        ObjectKind.ROUTE,
-        ObjectKind.IMPORT,
-        ObjectKind.SECRET,
-        ObjectKind.CONFIG,
-        ObjectKind.VOLUME,
-        ObjectKind.CUSTOM_RESOURCE,
-    }
-)
+DEPLOYER_KINDS = frozenset(each.key for each in kinds.DECLARED if each.deployer)
 """The kinds of declared objects that a deployer may change."""
 _NAMED_OBJECTS: Mapping[type, tuple[ObjectKind, str]] = {
-    c.RemoveService: (ObjectKind.SERVICE, "name"),
     c.QueueRestart: (ObjectKind.SERVICE, "service"),
-    c.RemoveRoute: (ObjectKind.ROUTE, "name"),
-    c.RemoveImport: (ObjectKind.IMPORT, "name"),
-    c.RemoveSecret: (ObjectKind.SECRET, "name"),
-    c.RemoveConfig: (ObjectKind.CONFIG, "name"),
-    c.RemoveVolume: (ObjectKind.VOLUME, "name"),
     c.HoldVolume: (ObjectKind.VOLUME, "name"),
     c.ResumeVolume: (ObjectKind.VOLUME, "name"),
     c.CancelVolumeMove: (ObjectKind.VOLUME, "name"),
-    c.RemoveCustomResource: (ObjectKind.CUSTOM_RESOURCE, "key"),
-    c.RemoveCustomResourceDefinition: (ObjectKind.CUSTOM_RESOURCE_DEFINITION, "name"),
-    c.RemoveAdmissionPolicy: (ObjectKind.ADMISSION_POLICY, "name"),
 }
-"""The kind and the field with the name, for commands that `provenances.target_of` omits."""
+"""The kind and the field with the name, for commands that neither put nor remove an object."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -105,7 +86,8 @@ def changed_keys(state: ClusterState, command: c.Command) -> tuple[ObjectKey, ..
             kind, field = _NAMED_OBJECTS[type(command)]
             return (ObjectKey(kind=kind, name=getattr(command, field)),)
         case _:
-            return tuple(filter(None, (provenances.target_of(command),)))
+            key = provenances.target_of(command) or kind_commands.removed_key(command)
+            return (key,) if key is not None else ()
 
 
 def _flatten(command: c.Command) -> Iterator[c.Command]:

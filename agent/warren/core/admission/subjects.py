@@ -12,6 +12,7 @@ from warren.core.admission import holds
 from warren.core.volumes import slot_volumes
 from warren.model.admission import AdmissionPolicySpec
 from warren.model.custom_resources import CustomResourceSpec
+from warren.model.kinds import BY_KEY
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.routes import NamedRoute, Route
 from warren.model.services import ServiceSpec
@@ -99,7 +100,7 @@ def of_command(state: ClusterState, command: c.Command) -> Iterator[Subject]:
 def existing(state: ClusterState, kinds: tuple[str, ...]) -> Iterator[Subject]:
     """Yields the stored objects of these kinds, each as a change that leaves it as it is."""
     for kind in _stored_kinds(kinds):
-        for name, stored in sorted(getattr(state, provenances.STATE_FIELDS[kind]).items()):
+        for name, stored in sorted(getattr(state, BY_KEY[kind].section).items()):
             if getattr(stored, "removing", False):
                 continue
             key = ObjectKey(kind=kind, name=name)

@@ -9,7 +9,7 @@ from dataclasses import MISSING, fields, is_dataclass
 from typing import Any
 
 from warren.core.declarations.owners import OWNED_KINDS
-from warren.model import manifest
+from warren.model import kinds, manifest
 from warren.model.field_docs import Switch
 from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind
 from warren.state import provenances
@@ -27,10 +27,7 @@ def dropped_keys(state: ClusterState, declared: ManifestKeys) -> Mapping[str, An
     spec = provenances.stored(state, declared.object).spec
     if getattr(spec, "autoscale", None) is not None:
         omitted.discard("replicas")  # The count is the autoscaler's, and not a leftover.
-    if declared.object.kind is ObjectKind.IMPORT:
-        omitted.discard("from_")  # It is required, like a service's image.
-    if declared.object.kind is ObjectKind.ADMISSION_POLICY:
-        omitted -= {"kinds", "require", "webhook"}  # A policy cannot do without them.
+    omitted -= set(kinds.BY_KEY[declared.object.kind].required)
     defaults = {
         each.name: each.default if each.default_factory is MISSING else each.default_factory()
         for each in fields(spec)

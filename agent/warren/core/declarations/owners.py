@@ -4,10 +4,9 @@ The API calls these pure functions. The change to each object is decided by the 
 """
 
 from collections.abc import Collection, Iterable
-from datetime import datetime
 from typing import Any
 
-from warren.model import image_volumes
+from warren.model import image_volumes, kinds
 from warren.model.declarations import Ownership, PrunedObject
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.provenance import OWNER_MAX, ObjectKey, ObjectKind
@@ -18,33 +17,8 @@ from warren.state.apply import custom_resources as apply_custom_resources
 from warren.state.apply import secrets as apply_secrets
 from warren.state.apply import volumes as apply_volumes
 from warren.state.cluster import ClusterState
-from warren.state.commands import (
-    Command,
-    RemoveAdmissionPolicy,
-    RemoveConfig,
-    RemoveCustomResource,
-    RemoveCustomResourceDefinition,
-    RemoveImport,
-    RemoveRoute,
-    RemoveSecret,
-    RemoveService,
-    RemoveVolume,
-)
 
-OWNED_KINDS = (
-    ObjectKind.SERVICE,
-    ObjectKind.ROUTE,
-    ObjectKind.IMPORT,
-    ObjectKind.ADMISSION_POLICY,
-    ObjectKind.CUSTOM_RESOURCE,
-    ObjectKind.CUSTOM_RESOURCE_DEFINITION,
-    ObjectKind.SECRET,
-    ObjectKind.CONFIG,
-    ObjectKind.VOLUME,
-)
-"""The kinds that a declaration can create and prune, in removal order. Nodes and the cluster exist
-independently of any declaration.
-"""
+OWNED_KINDS = tuple(each.key for each in kinds.OWNED)
 _FILES = {ObjectKind.SECRET: FileKind.SECRET, ObjectKind.CONFIG: FileKind.CONFIG}
 
 
@@ -102,7 +76,7 @@ def undeclared(
         for kind in OWNED_KINDS
         for name in sorted(
             name
-            for name, found in getattr(state, provenances.STATE_FIELDS[kind]).items()
+            for name, found in getattr(state, kinds.BY_KEY[kind].section).items()
             if _owner_of(found, declared) == owner and not getattr(found, "removing", False)
         )
     )
@@ -151,31 +125,6 @@ def plan_prune(state: ClusterState, key: ObjectKey, ownership: Ownership) -> Pru
         stays = apply_secrets.in_use_message(kind, name, tuple(remaining)) if remaining else ""
         return PrunedObject(key=key, version=version, later=bool(users) and not stays, stays=stays)
     return PrunedObject(key=key)
-
-
-def removal_command(key: ObjectKey, now: datetime) -> Command:
-    """Returns the command that removes the object."""
-    match key.kind:
-        case ObjectKind.SERVICE:
-            return RemoveService(name=key.name, expected_version=0, now=now)
-        case ObjectKind.ROUTE:
-            return RemoveRoute(name=key.name, expected_version=0)
-        case ObjectKind.IMPORT:
-            return RemoveImport(name=key.name, expected_version=0)
-        case ObjectKind.ADMISSION_POLICY:
-            return RemoveAdmissionPolicy(name=key.name, expected_version=0)
-        case ObjectKind.CUSTOM_RESOURCE:
-            return RemoveCustomResource(key=key.name, expected_version=0, now=now)
-        case ObjectKind.CUSTOM_RESOURCE_DEFINITION:
-            return RemoveCustomResourceDefinition(name=key.name, expected_version=0)
-        case ObjectKind.SECRET:
-            return RemoveSecret(name=key.name)
-        case ObjectKind.CONFIG:
-            return RemoveConfig(name=key.name)
-        case ObjectKind.VOLUME:
-            return RemoveVolume(name=key.name, now=now)
-        case _:
-            raise AssertionError(f"{key} is not of a kind that can be owned")
 
 
 def _still_mounts(state: ClusterState, service: str, name: str) -> bool:

@@ -15,7 +15,7 @@ from warren.core.specs import (
     security_specs,
 )
 from warren.model import manifest
-from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
+from warren.model.errors import InvalidInput, NotFound
 from warren.model.secrets import (
     VALUE_BYTES_MAX,
     ConfigSpec,
@@ -34,7 +34,6 @@ from warren.model.views import (
     SecretVersionView,
     SecretView,
 )
-from warren.state import references
 from warren.state.apply import secrets as apply_secrets
 from warren.state.cluster import ClusterState
 from warren.state.commands import ResealedSecret
@@ -100,13 +99,6 @@ def check_followers(state: ClusterState, name: str, data: bytes) -> None:
     for error, find_users, use in uses:
         for service in find_users(state, name) if error else ():
             raise InvalidInput(f"{error} (service {service} {use})", path=f"{name}.value")
-
-
-def check_unused(state: ClusterState, kind: FileKind, name: str) -> None:
-    """Raises FailedPrecondition with a list of users if the secret or config is in use."""
-    users = references.users(state, kind, name)
-    if users:
-        raise FailedPrecondition(apply_secrets.in_use_message(kind, name, users))
 
 
 def next_config(

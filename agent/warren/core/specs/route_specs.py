@@ -26,6 +26,8 @@ def merge(before: NamedRoute | None, given: NamedRoute, fields: Iterable[str]) -
     if before is not None and given.service and "redirect" not in named:
         before = replace(before, redirect="")
     merged = merging.merge(before, given, named, path=given.name or "route")
+    if not merged.host:
+        raise InvalidInput("is required", path=f"{given.name}.host")
     manifest.check(merged, named, (given.name or "route",))
     return merged
 

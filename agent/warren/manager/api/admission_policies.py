@@ -9,6 +9,7 @@ from warren.core.admission import findings
 from warren.core.specs import admission_specs
 from warren.core.specs.merging import SpecEdit
 from warren.manager import admission, time_slices
+from warren.manager.api.kind_api import KindApi
 from warren.manager.api.writes import (
     Decide,
     WriteIntent,
@@ -17,7 +18,7 @@ from warren.manager.api.writes import (
     execute_write,
 )
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import ManagerContext
+from warren.model import kinds
 from warren.model.admission import (
     POLICIES_MAX,
     AdmissionPolicy,
@@ -26,17 +27,17 @@ from warren.model.admission import (
 )
 from warren.model.errors import NotFound, WarrenError
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutAdmissionPolicy, RemoveAdmissionPolicy
+from warren.state.commands import PutAdmissionPolicy
 
 VIOLATIONS_MAX = 100
 """The number of violations that a view lists for one policy."""
 
 
-class AdmissionPoliciesApi:
+class AdmissionPoliciesApi(KindApi):
     """Handles the admission policy RPCs."""
 
-    def __init__(self, context: ManagerContext) -> None:
-        self._context = context
+    kind = kinds.ADMISSION_POLICY
+    delete_admission_policy = KindApi.delete
 
     async def apply_admission_policy(
         self, request: warren_pb2.ApplyAdmissionPolicyRequest, caller: ApiCaller
@@ -113,27 +114,6 @@ class AdmissionPoliciesApi:
         policies = [each for _, each in sorted(state.admission_policies.items())]
         views = await _views(state, policies, violations=request.violations)
         return warren_pb2.ListAdmissionPoliciesResponse(admission_policies=views)
-
-    async def delete_admission_policy(
-        self, request: warren_pb2.DeleteAdmissionPolicyRequest, caller: ApiCaller
-    ) -> warren_pb2.DeleteAdmissionPolicyResponse:
-        name, response = request.name, warren_pb2.DeleteAdmissionPolicyResponse
-
-        def decide(
-            state: ClusterState, options: WriteOptions
-        ) -> WriteIntent[warren_pb2.DeleteAdmissionPolicyResponse]:
-            stored = state.admission_policies.get(name)
-            if stored is not None:
-                options.require_version(stored.version, f"admission-policy {name}")
-            remove = RemoveAdmissionPolicy(name=name, expected_version=request.expected_version)
-            return WriteIntent(
-                command=remove if stored is not None else None,
-                version=stored.version if stored is not None else state.index,
-                respond=lambda changed, _: response(changed=changed),
-                summary=f"admission-policy {name} removed",
-            )
-
-        return await execute_write(self._context, WriteOptions.of(request, caller), decide)
 
 
 async def add_plans(

@@ -18,6 +18,7 @@ from warren.manager.api.writes import WriteIntent, WriteOptions
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.rpc.router import RpcHandler
+from warren.model import kinds
 from warren.model.declarations import Ownership, name_of
 from warren.model.errors import AlreadyExists, InvalidInput
 from warren.model.provenance import ObjectKey, ObjectKind, Provenance
@@ -26,9 +27,7 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import Applied, PutClusterSpec
 
 KINDS: Mapping[str, ObjectKind] = {
-    verb + kind.name.title().replace("_", ""): kind
-    for kind in owners.OWNED_KINDS
-    for verb in ("Apply", "Delete")
+    kind.named(verb): kind.key for kind in kinds.OWNED for verb in ("Apply", "Delete")
 }
 """The kind of object for each method that accepts conditions."""
 

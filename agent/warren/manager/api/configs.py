@@ -1,14 +1,17 @@
 """Applies, gets, lists and deletes configs, which are like secrets but are not encrypted."""
 
+from collections.abc import Callable
+
 from warren.api import convert, warren_pb2
 from warren.core.plans import secrets
 from warren.core.specs import shared_files
 from warren.core.specs.merging import SpecEdit
 from warren.manager import time_slices
 from warren.manager.api import versioned_files
-from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
+from warren.manager.api.kind_api import KindApi
+from warren.manager.api.writes import Decide, WriteIntent, WriteOptions
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import ManagerContext
+from warren.model import kinds
 from warren.model.secrets import ConfigSpec, ConfigVersion, FileKind, VersionedConfig
 from warren.model.views import ConfigApplied
 from warren.state import references
@@ -16,19 +19,13 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import PutConfig
 
 
-class ConfigsApi:
+class ConfigsApi(KindApi):
     """Handles the config RPCs."""
 
-    def __init__(self, context: ManagerContext) -> None:
-        self._context = context
-
-    async def apply_config(
-        self, request: warren_pb2.ApplyConfigRequest, caller: ApiCaller
-    ) -> warren_pb2.ConfigApplied:
-        options, decide = WriteOptions.of(request, caller), self.decider(request)
-        applied = await execute_write(self._context, options, decide)
-        message: warren_pb2.ConfigApplied = convert.to_message(applied)
-        return message
+    kind = kinds.CONFIG
+    apply_config = KindApi.apply
+    get_config = KindApi.get
+    delete_config = KindApi.delete
 
     def decider(self, request: warren_pb2.ApplyConfigRequest) -> Decide[ConfigApplied]:
         """Returns the function that decides the request on a given state."""
@@ -65,15 +62,6 @@ class ConfigsApi:
         """Returns a new version for the value, or None if the value is unchanged."""
         return None if value is None else secrets.next_config(stored, value, self._context.now())
 
-    async def get_config(
-        self, request: warren_pb2.GetConfigRequest, caller: ApiCaller
-    ) -> warren_pb2.ConfigView:
-        state = await self._context.read(stale=request.stale)
-        view: warren_pb2.ConfigView = convert.to_message(
-            secrets.config_view(state, request.name, references.uses(state))
-        )
-        return view
-
     async def list_configs(
         self, request: warren_pb2.ListConfigsRequest, caller: ApiCaller
     ) -> warren_pb2.ListConfigsResponse:
@@ -84,11 +72,9 @@ class ConfigsApi:
         messages = await time_slices.map_sliced(convert.to_message, found)
         return warren_pb2.ListConfigsResponse(configs=messages)
 
-    async def delete_config(
-        self, request: warren_pb2.DeleteConfigRequest, caller: ApiCaller
-    ) -> warren_pb2.DeleteConfigResponse:
-        changed = await versioned_files.delete(self._context, FileKind.CONFIG, request, caller)
-        return warren_pb2.DeleteConfigResponse(changed=changed)
+    def viewer(self, state: ClusterState) -> Callable[[str], object]:
+        uses = references.uses(state)
+        return lambda name: secrets.config_view(state, name, uses)
 
 
 def _data(state: ClusterState, name: str) -> bytes:

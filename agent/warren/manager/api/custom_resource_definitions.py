@@ -2,46 +2,35 @@
 
 import asyncio
 import sys
+from collections.abc import Callable
+from functools import partial
 
-from warren.api import convert, status, warren_pb2
+from warren.api import convert, warren_pb2
 from warren.core.custom_resources import specs, validators
 from warren.core.specs import merging
+from warren.manager.api.kind_api import KindApi, state_after
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import ManagerContext
 from warren.manager.time_slices import TimeSlicer
+from warren.model import kinds
 from warren.model.custom_resources import (
     CustomResourceDefinitionApplied,
     CustomResourceDefinitionSpec,
     CustomResourceDefinitionView,
 )
 from warren.model.errors import FailedPrecondition, InvalidInput
-from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import (
-    Command,
     PutCustomResourceDefinition,
-    Rejected,
-    RemoveCustomResourceDefinition,
 )
 
 Applied = warren_pb2.CustomResourceDefinitionApplied
-Deleted = warren_pb2.DeleteCustomResourceDefinitionResponse
 
 
 async def load_validator() -> None:
     """Imports the JSON Schema library on first use, without blocking the event loop."""
     if "jsonschema_rs" not in sys.modules:
         await asyncio.to_thread(validators.library)
-
-
-def state_after(state: ClusterState, command: Command) -> ClusterState:
-    """Returns the state after a command, or raises the error that the log would reject it with."""
-    state.custom_resource_bytes()  # This updates the index once, instead of in each fork.
-    after, outcome = apply(state.fork(), command)
-    if isinstance(outcome, Rejected):
-        raise status.error_named(outcome.reason, outcome.message)
-    return after
 
 
 async def validate_stored(before: ClusterState, after: ClusterState, kind: str) -> None:
@@ -66,11 +55,13 @@ async def validate_stored(before: ClusterState, after: ClusterState, kind: str) 
         )
 
 
-class CustomResourceDefinitionsApi:
+class CustomResourceDefinitionsApi(KindApi):
     """Handles the RPCs for custom resource definitions."""
 
-    def __init__(self, context: ManagerContext) -> None:
-        self._context = context
+    kind = kinds.CUSTOM_RESOURCE_DEFINITION
+    get_custom_resource_definition = KindApi.get
+    list_custom_resource_definitions = KindApi.list_all
+    delete_custom_resource_definition = KindApi.delete
 
     async def apply_custom_resource_definition(
         self, request: warren_pb2.ApplyCustomResourceDefinitionRequest, caller: ApiCaller
@@ -123,48 +114,19 @@ class CustomResourceDefinitionsApi:
 
         return decide
 
-    async def get_custom_resource_definition(
-        self, request: warren_pb2.GetCustomResourceDefinitionRequest, caller: ApiCaller
-    ) -> warren_pb2.CustomResourceDefinitionView:
-        return _view(await self._context.read(stale=request.stale), request.name)
+    def viewer(self, state: ClusterState) -> Callable[[str], object]:
+        return partial(_view, state)
 
-    async def list_custom_resource_definitions(
-        self, request: warren_pb2.ListCustomResourceDefinitionsRequest, caller: ApiCaller
-    ) -> warren_pb2.ListCustomResourceDefinitionsResponse:
-        state = await self._context.read(stale=request.stale)
-        views = [_view(state, name) for name in sorted(state.custom_resource_definitions)]
-        return warren_pb2.ListCustomResourceDefinitionsResponse(definitions=views)
-
-    async def delete_custom_resource_definition(
-        self, request: warren_pb2.DeleteCustomResourceDefinitionRequest, caller: ApiCaller
-    ) -> Deleted:
-        name, what = request.name, f"custom resource definition {request.name}"
-        remove = RemoveCustomResourceDefinition(
-            name=name, expected_version=request.expected_version
-        )
-
-        def decide(state: ClusterState, options: WriteOptions) -> WriteIntent[Deleted]:
-            stored = state.custom_resource_definitions.get(name)
-            if stored is not None:
-                options.require_version(stored.version, what)
-                state_after(state, remove)
-            return WriteIntent(
-                command=remove if stored is not None else None,
-                version=stored.version if stored is not None else state.index,
-                respond=lambda changed, _: Deleted(changed=changed),
-                summary=f"{what} removed",
-            )
-
-        return await execute_write(self._context, WriteOptions.of(request, caller), decide)
+    async def prepare(self, requests: object) -> None:
+        """Loads what `decider` needs."""
+        await load_validator()
 
 
-def _view(state: ClusterState, name: str) -> warren_pb2.CustomResourceDefinitionView:
+def _view(state: ClusterState, name: str) -> CustomResourceDefinitionView:
     stored = specs.definition_of(state, name)
-    view = CustomResourceDefinitionView(
+    return CustomResourceDefinitionView(
         spec=stored.spec,
         version=stored.version,
         resources=len(state.custom_resources_of(name)),
         provenance=stored.provenance,
     )
-    message: warren_pb2.CustomResourceDefinitionView = convert.to_message(view)
-    return message

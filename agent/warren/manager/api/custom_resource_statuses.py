@@ -7,8 +7,8 @@ never conflicts with a user's change, and it leaves no entry in the audit trail.
 from warren.api import convert, warren_pb2
 from warren.core.custom_resources import specs
 from warren.manager import authorization
-from warren.manager.api.custom_resource_definitions import state_after
 from warren.manager.api.custom_resources import require_resource
+from warren.manager.api.kind_api import state_after
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write, lease_of
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext

@@ -11,10 +11,8 @@ from warren.api import convert, warren_pb2
 from warren.core.custom_resources import specs
 from warren.core.specs import merging
 from warren.manager.api import pages
-from warren.manager.api.custom_resource_definitions import (
-    load_validator,
-    state_after,
-)
+from warren.manager.api.custom_resource_definitions import load_validator
+from warren.manager.api.kind_api import state_after
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
@@ -70,6 +68,10 @@ class CustomResourcesApi:
             return intent
 
         return await execute_write(self._context, WriteOptions.of(request, caller), decide)
+
+    async def prepare(self, requests: object) -> None:
+        """Loads what `decider` needs."""
+        await load_validator()
 
     def decider(self, request: warren_pb2.ApplyCustomResourceRequest) -> Decide[Applied]:
         """Returns the function that decides the request on a given state."""

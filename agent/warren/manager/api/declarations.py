@@ -5,8 +5,9 @@ result is one transaction, and a dry run reports one diff.
 """
 
 import copy
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import Any
 
 from warren.api import convert, warren_pb2
@@ -16,34 +17,24 @@ from warren.core.plans import imports as import_plans
 from warren.core.plans import service_mesh
 from warren.core.plans.services import ServicePlan
 from warren.manager.api import admission_policies, declaration_plans, fan_out, writes
-from warren.manager.api.admission_policies import AdmissionPoliciesApi
-from warren.manager.api.cluster import ClusterApi
-from warren.manager.api.configs import ConfigsApi
 from warren.manager.api.custom_resource_definitions import (
-    CustomResourceDefinitionsApi,
-    load_validator,
     validate_stored,
 )
-from warren.manager.api.custom_resources import CustomResourcesApi
 from warren.manager.api.declaration_draft import DeclarationDraft, DeclarationPart
-from warren.manager.api.imports import ImportsApi
-from warren.manager.api.nodes import NodesApi
-from warren.manager.api.routes import RoutesApi
-from warren.manager.api.secrets import SecretsApi
+from warren.manager.api.kind_api import as_message
 from warren.manager.api.services import ServicesApi
-from warren.manager.api.volumes import VolumesApi
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of, ensure_secret_keys
 from warren.manager.time_slices import TimeSlicer, detached, map_sliced
-from warren.model import manifest
+from warren.model import kinds, manifest
 from warren.model.declarations import LISTS, Ownership, PrunedObject, name_of
 from warren.model.errors import InvalidInput
 from warren.model.imports import ImportSpec
 from warren.model.provenance import ManifestKeys, ObjectKey, ObjectKind, Provenance
-from warren.state import provenances, versions
+from warren.state import kind_commands, provenances, versions
 from warren.state.cluster import ClusterState
-from warren.state.commands import Transaction
+from warren.state.commands import Command, Transaction
 from warren.store import encryption
 
 SECTION_ITEMS_MAX = 10_000
@@ -54,29 +45,16 @@ LARGE_DECLARATION_PARTS = 20
 """The number of objects from which a decision takes several time slices, and so is exclusive."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ResourceApis:
-    """The APIs that decide each kind of object in a declaration."""
-
-    secrets: SecretsApi
-    configs: ConfigsApi
-    volumes: VolumesApi
-    nodes: NodesApi
-    cluster: ClusterApi
-    services: ServicesApi
-    routes: RoutesApi
-    imports: ImportsApi
-    admission_policies: AdmissionPoliciesApi
-    custom_resource_definitions: CustomResourceDefinitionsApi
-    custom_resources: CustomResourcesApi
-
-
 class DeclarationsApi:
     """Handles the ApplyDeclaration RPC."""
 
-    def __init__(self, context: ManagerContext, parts: ResourceApis) -> None:
+    def __init__(self, context: ManagerContext, apis: Mapping[ObjectKind, Any]) -> None:
+        """Takes the API of each kind, with dependencies before their dependents.
+
+        Each has a `decider`, and may have a `prepare` that is awaited before it.
+        """
         self._context = context
-        self._parts = parts
+        self._apis = apis
 
     async def apply_declaration(
         self, request: warren_pb2.ApplyDeclarationRequest, caller: ApiCaller
@@ -123,52 +101,19 @@ class DeclarationsApi:
         self, request: warren_pb2.ApplyDeclarationRequest
     ) -> list[DeclarationPart]:
         """Returns the request's parts, with dependencies before their dependents."""
-        found = self._parts
         for each in request.nodes:
             _check_node(each)
-        parts = [
-            *await _parts_of(ObjectKind.SECRET, request.secrets, found.secrets.decider),
-            *await _parts_of(ObjectKind.CONFIG, request.configs, found.configs.decider),
-            *await _parts_of(ObjectKind.VOLUME, request.volumes, found.volumes.decider),
-            *await map_sliced(
-                lambda each: DeclarationPart(
-                    ObjectKind.NODE, each.name, each, found.nodes.decider(each)
-                ),
-                request.nodes,
-            ),
-        ]
-        if request.HasField("cluster"):
-            decider = found.cluster.decider(request.cluster)
-            parts.append(DeclarationPart(ObjectKind.CLUSTER, "", request.cluster, decider))
-        # Each service may query a registry, so they are prepared concurrently.
-        secrets = {each.spec.name: each.value for each in request.secrets if each.HasField("value")}
-        routed = {each.spec.service for each in request.routes}
-        deciders = iter(
-            await fan_out.gather(
-                lambda each: found.services.decider(each, secrets, routed, is_declared=True),
-                request.services,
-            )
-        )
-        parts += await _parts_of(ObjectKind.SERVICE, request.services, lambda _: next(deciders))
-        parts += await _parts_of(ObjectKind.IMPORT, request.imports, found.imports.decider)
-        parts += await _parts_of(ObjectKind.ROUTE, request.routes, found.routes.decider)
-        if request.custom_resource_definitions or request.custom_resources:
-            await load_validator()
-        parts += await _parts_of(
-            ObjectKind.CUSTOM_RESOURCE_DEFINITION,
-            request.custom_resource_definitions,
-            found.custom_resource_definitions.decider,
-        )
-        parts += await _parts_of(
-            ObjectKind.CUSTOM_RESOURCE, request.custom_resources, found.custom_resources.decider
-        )
-        if request.admission_policies:
-            await found.admission_policies.prepare(request.admission_policies)
-        parts += await _parts_of(
-            ObjectKind.ADMISSION_POLICY,
-            request.admission_policies,
-            found.admission_policies.decider,
-        )
+        parts: list[DeclarationPart] = []
+        for kind, api in self._apis.items():
+            requests = _requests(request, kind)
+            if requests and hasattr(api, "prepare"):
+                await api.prepare(requests)
+            if kind is ObjectKind.SERVICE:
+                deciders = await _service_deciders(api, request)
+            else:
+                deciders = await map_sliced(api.decider, requests)
+            for each, decide in zip(requests, deciders, strict=True):
+                parts.append(DeclarationPart(kind, _name(kind, each), each, decide))
         return parts
 
     async def _combined_intent(
@@ -192,7 +137,7 @@ class DeclarationsApi:
             await slicer.checkpoint()
             if adds_edges and each.key.kind is ObjectKind.SERVICE:
                 draft.add(handovers.release_edge_ports(state, each.key.name, now))
-            draft.add(owners.removal_command(each.key, now))
+            draft.add(_removal(each.key, now))
         intents = await draft.decide(parts, options)
         changed = (part for part, intent in zip(parts, intents, strict=True) if intent.needed)
         names = [part.name for part in changed if part.kind is ObjectKind.SERVICE]
@@ -204,7 +149,7 @@ class DeclarationsApi:
             found = owners.plan_prune(draft.state, key, ownership)
             pruned.append(found)
             if not found.later and not found.stays:
-                draft.add(owners.removal_command(key, now))
+                draft.add(_removal(key, now))
         if self._context.store.knows(versions.FIELDS_SINCE[ImportSpec, "stack"]):
             for key in (each for each in to_prune if each.kind is ObjectKind.SERVICE):
                 draft.add(handovers.pass_names(draft.state, state.services[key.name].spec, now))
@@ -294,31 +239,46 @@ class DeclarationsApi:
                 case ObjectKind.SERVICE:
                     plan = plans.get(part.name)
                     made.services.append(
-                        await self._parts.services.to_response(response, result.after, plan)
+                        await self._apis[part.kind].to_response(response, result.after, plan)
                     )
                 case ObjectKind.IMPORT:
-                    made.imports.append(self._parts.imports.to_response(response, result.after))
+                    made.imports.append(self._apis[part.kind].to_response(response, result.after))
                 case ObjectKind.CLUSTER:
                     made.cluster.CopyFrom(response)
-                case ObjectKind.SECRET | ObjectKind.CONFIG:
-                    getattr(made, provenances.STATE_FIELDS[part.kind]).append(
-                        convert.to_message(response)
-                    )
                 case _:
-                    getattr(made, provenances.STATE_FIELDS[part.kind]).append(response)
+                    getattr(made, kinds.BY_KEY[part.kind].section).append(as_message(response))
         await admission_policies.add_plans(result.after, made.admission_policies)
         return made
 
 
-_PRUNED_FIRST = (
-    ObjectKind.SERVICE,
-    ObjectKind.ROUTE,
-    ObjectKind.IMPORT,
-    ObjectKind.ADMISSION_POLICY,
-)
-"""The kinds that are pruned first, so that other objects can take over their ports and routes, and
-the objects that they used can be pruned too.
-"""
+_PRUNED_FIRST = {each.key for each in kinds.OWNED if each.prune_order <= kinds.PRUNED_FIRST}
+
+
+def _requests(request: warren_pb2.ApplyDeclarationRequest, kind: ObjectKind) -> list[Any]:
+    if kind is ObjectKind.CLUSTER:
+        return [request.cluster] if request.HasField("cluster") else []
+    return list(getattr(request, kinds.BY_KEY[kind].section))
+
+
+def _name(kind: ObjectKind, request: Any) -> str:
+    if kind is ObjectKind.CLUSTER:
+        return ""
+    return name_of(request if kind is ObjectKind.NODE else request.spec)
+
+
+async def _service_deciders(
+    api: ServicesApi, request: warren_pb2.ApplyDeclarationRequest
+) -> Sequence[Decide[Any]]:
+    """Prepares the services concurrently, because each may query a registry."""
+    secrets = {each.spec.name: each.value for each in request.secrets if each.HasField("value")}
+    routed = {each.spec.service for each in request.routes}
+    return await fan_out.gather(
+        lambda each: api.decider(each, secrets, routed, is_declared=True), request.services
+    )
+
+
+def _removal(key: ObjectKey, now: datetime) -> Command:
+    return kind_commands.removal(kinds.BY_KEY[key.kind], key.name, now)
 
 
 def _check_size(request: warren_pb2.ApplyDeclarationRequest) -> None:
@@ -349,7 +309,7 @@ async def _during_commit(intents: list[WriteIntent[Any]]) -> None:
 def _owned(request: warren_pb2.ApplyDeclarationRequest) -> Iterator[tuple[ObjectKey, Any]]:
     """Yields the requests for objects that can have an owner."""
     for kind in owners.OWNED_KINDS:
-        for each in getattr(request, provenances.STATE_FIELDS[kind]):
+        for each in _requests(request, kind):
             yield ObjectKey(kind=kind, name=name_of(each.spec)), each
 
 
@@ -368,14 +328,6 @@ async def _with_resets(
             each.spec.CopyFrom(convert.to_message(replace(given, **defaults)))
             each.fields.extend(defaults)
     return request
-
-
-async def _parts_of(
-    kind: ObjectKind, requests: Iterable[Any], decider: Callable[[Any], Decide[Any]]
-) -> list[DeclarationPart]:
-    return await map_sliced(
-        lambda each: DeclarationPart(kind, name_of(each.spec), each, decider(each)), requests
-    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,5 +1,6 @@
 """Applies, gets, lists and deletes imports. No call waits for a peer."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime
 
@@ -8,14 +9,14 @@ from warren.core.plans import import_views
 from warren.core.plans import imports as import_plans
 from warren.core.specs import import_specs
 from warren.core.specs.merging import SpecEdit
-from warren.manager import time_slices
+from warren.manager.api.kind_api import KindApi
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import ManagerContext
+from warren.model import kinds
 from warren.model.imports import ImportApplied, ImportSpec
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutImport, RemoveImport
+from warren.state.commands import PutImport
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,11 +30,13 @@ class ImportResult:
     command: PutImport
 
 
-class ImportsApi:
+class ImportsApi(KindApi):
     """Handles the import RPCs."""
 
-    def __init__(self, context: ManagerContext) -> None:
-        self._context = context
+    kind = kinds.IMPORT
+    get_import = KindApi.get
+    list_imports = KindApi.list_all
+    delete_import = KindApi.delete
 
     async def apply_import(
         self, request: warren_pb2.ApplyImportRequest, caller: ApiCaller
@@ -84,46 +87,11 @@ class ImportsApi:
         message: warren_pb2.ImportApplied = convert.to_message(response)
         return message
 
-    async def get_import(
-        self, request: warren_pb2.GetImportRequest, caller: ApiCaller
-    ) -> warren_pb2.ImportView:
-        return self._view(await self._context.read(stale=request.stale), request.name)
-
-    async def list_imports(
-        self, request: warren_pb2.ListImportsRequest, caller: ApiCaller
-    ) -> warren_pb2.ListImportsResponse:
-        state = time_slices.detached(await self._context.read(stale=request.stale))
-        views = await time_slices.map_sliced(
-            lambda name: self._view(state, name), sorted(state.imports)
-        )
-        return warren_pb2.ListImportsResponse(imports=views)
-
-    async def delete_import(
-        self, request: warren_pb2.DeleteImportRequest, caller: ApiCaller
-    ) -> warren_pb2.DeleteImportResponse:
-        name = request.name
-
-        def decide(
-            state: ClusterState, options: WriteOptions
-        ) -> WriteIntent[warren_pb2.DeleteImportResponse]:
-            stored = state.imports.get(name)
-            if stored is not None:
-                options.require_version(stored.version, f"import {name}")
-            remove = RemoveImport(name=name, expected_version=request.expected_version)
-            plan = import_plans.removal_lines(state, stored) if stored is not None else ()
-            return WriteIntent(
-                command=remove if stored is not None else None,
-                version=stored.version if stored is not None else state.index,
-                respond=lambda done, _: warren_pb2.DeleteImportResponse(changed=done, plan=plan),
-                summary=f"import {name} removed",
-            )
-
-        return await execute_write(self._context, WriteOptions.of(request, caller), decide)
-
-    def _view(self, state: ClusterState, name: str) -> warren_pb2.ImportView:
-        view = import_views.view(state, name, self._heard_at)
-        message: warren_pb2.ImportView = convert.to_message(view)
-        return message
-
     def _heard_at(self, peering: str) -> datetime | None:
         return self._context.peers.contact(peering).heard_at
+
+    def viewer(self, state: ClusterState) -> Callable[[str], object]:
+        return lambda name: import_views.view(state, name, self._heard_at)
+
+    def plan_removal(self, state: ClusterState, name: str) -> tuple[str, ...]:
+        return import_plans.removal_lines(state, state.imports[name])

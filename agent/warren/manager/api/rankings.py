@@ -6,7 +6,7 @@ so that a playbook may write twice in a row, and a program in a tight loop is sl
 
 import asyncio
 from collections import Counter
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
@@ -15,10 +15,12 @@ from warren.api import convert, warren_pb2
 from warren.core.placement import rankings
 from warren.core.plans import rankings as ranking_plans
 from warren.core.specs import ranking_specs
-from warren.manager import planning, time_slices
+from warren.manager import planning
+from warren.manager.api.kind_api import KindApi
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write, lease_of
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
+from warren.model import kinds
 from warren.model.errors import FailedPrecondition
 from warren.model.rankings import WRITE_INTERVAL, RankingApplied, RankingSpec
 from warren.state.apply import apply
@@ -32,11 +34,15 @@ _Written = tuple[ClusterState, PutRanking, int]
 """The state that a write was decided on, its command, and its log index."""
 
 
-class RankingsApi:
+class RankingsApi(KindApi):
     """Handles the ranking RPCs."""
 
+    kind = kinds.RANKING
+    get_ranking = KindApi.get
+    list_rankings = KindApi.list_all
+
     def __init__(self, context: ManagerContext) -> None:
-        self._context = context
+        super().__init__(context)
         self._locks: dict[str, asyncio.Lock] = {}
         self._writers: Counter[str] = Counter()
 
@@ -69,18 +75,6 @@ class RankingsApi:
         async with self._turn(given.name):
             written = await execute_write(self._context, options, decide)
         return await self._response(*written)
-
-    async def get_ranking(
-        self, request: warren_pb2.GetRankingRequest, caller: ApiCaller
-    ) -> warren_pb2.RankingView:
-        return _view(await self._context.read(stale=request.stale), request.name)
-
-    async def list_rankings(
-        self, request: warren_pb2.ListRankingsRequest, caller: ApiCaller
-    ) -> warren_pb2.ListRankingsResponse:
-        state = time_slices.detached(await self._context.read(stale=request.stale))
-        views = await time_slices.map_sliced(partial(_view, state), sorted(state.rankings))
-        return warren_pb2.ListRankingsResponse(rankings=views)
 
     async def delete_ranking(
         self, request: warren_pb2.DeleteRankingRequest, caller: ApiCaller
@@ -161,7 +155,5 @@ class RankingsApi:
         size = len(ranking_plans.waiting_tasks(after, name))
         return await self._context.plan_executor.run(plan, size)
 
-
-def _view(state: ClusterState, name: str) -> warren_pb2.RankingView:
-    message: warren_pb2.RankingView = convert.to_message(rankings.view(state, name))
-    return message
+    def viewer(self, state: ClusterState) -> Callable[[str], object]:
+        return partial(rankings.view, state)

@@ -1,6 +1,7 @@
 """Applies and deletes standalone routes, and gets and lists routes of every kind."""
 
 from functools import partial
+from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core.specs import assumptions, route_specs
@@ -8,37 +9,35 @@ from warren.core.specs.merging import SpecEdit
 from warren.core.views import routes as known_routes
 from warren.manager import time_slices
 from warren.manager.api import route_certificates
+from warren.manager.api.kind_api import KindApi
 from warren.manager.api.writes import (
     Decide,
     WriteIntent,
     WriteOptions,
     apply_intent,
-    execute_write,
 )
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
 from warren.manager.workers.task_files import SecretDecryptor
+from warren.model import kinds
 from warren.model.routes import NamedRoute
 from warren.model.services import ServiceSpec
 from warren.state import routes
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutRoute, RemoveRoute
+from warren.state.commands import PutRoute
 
 
-class RoutesApi:
+class RoutesApi(KindApi):
     """Handles the route RPCs."""
 
+    kind = kinds.ROUTE
+    apply_route = KindApi.apply
+
     def __init__(self, context: ManagerContext, sessions: Sessions) -> None:
-        self._context = context
+        super().__init__(context)
         self._sessions = sessions
         self._decryptor = SecretDecryptor(context.keyring)
-
-    async def apply_route(
-        self, request: warren_pb2.ApplyRouteRequest, caller: ApiCaller
-    ) -> warren_pb2.RouteApplied:
-        options = WriteOptions.of(request, caller)
-        return await execute_write(self._context, options, self.decider(request))
 
     def decider(self, request: warren_pb2.ApplyRouteRequest) -> Decide[warren_pb2.RouteApplied]:
         """Returns the function that decides the request on a given state."""
@@ -93,25 +92,8 @@ class RoutesApi:
         messages = await time_slices.map_sliced(convert.to_message, views)
         return warren_pb2.ListRoutesResponse(routes=messages)
 
-    async def delete_route(
-        self, request: warren_pb2.DeleteRouteRequest, caller: ApiCaller
-    ) -> warren_pb2.DeleteRouteResponse:
-        options = WriteOptions.of(request, caller)
-
-        def decide(
-            state: ClusterState, options: WriteOptions
-        ) -> WriteIntent[warren_pb2.DeleteRouteResponse]:
-            stored = state.routes.get(request.name)
-            if stored is not None:
-                options.require_version(stored.version, f"route {request.name}")
-            else:
-                route_specs.check_not_in_service(state, request.name)
-            remove = RemoveRoute(name=request.name, expected_version=request.expected_version)
-            return WriteIntent(
-                command=remove if stored is not None else None,
-                version=stored.version if stored is not None else state.index,
-                respond=lambda changed, _: warren_pb2.DeleteRouteResponse(changed=changed),
-                summary=f"route {request.name} removed",
-            )
-
-        return await execute_write(self._context, options, decide)
+    async def delete_route(self, request: warren_pb2.DeleteRouteRequest, caller: ApiCaller) -> Any:
+        response = await self.delete(request, caller)
+        if not response.changed:
+            route_specs.check_not_in_service(self._context.store.state, request.name)
+        return response

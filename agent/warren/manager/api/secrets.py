@@ -4,15 +4,18 @@ A value that equals the latest version creates no new version. A new version sta
 the services that follow the secret, in the same command.
 """
 
+from collections.abc import Callable
+
 from warren.api import convert, warren_pb2
 from warren.core.plans import secrets
 from warren.core.specs import route_secrets, shared_files
 from warren.core.specs.merging import SpecEdit
-from warren.manager import time_slices
 from warren.manager.api import versioned_files
+from warren.manager.api.kind_api import KindApi
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import ManagerContext, cluster_of, ensure_secret_keys
+from warren.manager.context import cluster_of, ensure_secret_keys
+from warren.model import kinds
 from warren.model.secrets import FileKind, SecretSpec, SecretVersion, VersionedSecret
 from warren.model.views import SecretApplied
 from warren.state import references
@@ -21,11 +24,13 @@ from warren.state.commands import PutSecret
 from warren.store import encryption
 
 
-class SecretsApi:
+class SecretsApi(KindApi):
     """Handles the secret RPCs."""
 
-    def __init__(self, context: ManagerContext) -> None:
-        self._context = context
+    kind = kinds.SECRET
+    get_secret = KindApi.get
+    list_secrets = KindApi.list_all
+    delete_secret = KindApi.delete
 
     async def apply_secret(
         self, request: warren_pb2.ApplySecretRequest, caller: ApiCaller
@@ -75,26 +80,6 @@ class SecretsApi:
         newest = stored.newest if stored is not None and stored.versions else None
         return encryption.SecretCipher(cluster.id, opened).successor(newest, name, value, now)
 
-    async def get_secret(
-        self, request: warren_pb2.GetSecretRequest, caller: ApiCaller
-    ) -> warren_pb2.SecretView:
-        state = await self._context.read(stale=request.stale)
-        view: warren_pb2.SecretView = convert.to_message(
-            secrets.secret_view(state, request.name, references.uses(state))
-        )
-        return view
-
-    async def list_secrets(
-        self, request: warren_pb2.ListSecretsRequest, caller: ApiCaller
-    ) -> warren_pb2.ListSecretsResponse:
-        state = await self._context.read(stale=request.stale)
+    def viewer(self, state: ClusterState) -> Callable[[str], object]:
         uses = references.uses(state)
-        found = (secrets.secret_view(state, name, uses) for name in sorted(state.secrets))
-        messages = await time_slices.map_sliced(convert.to_message, found)
-        return warren_pb2.ListSecretsResponse(secrets=messages)
-
-    async def delete_secret(
-        self, request: warren_pb2.DeleteSecretRequest, caller: ApiCaller
-    ) -> warren_pb2.DeleteSecretResponse:
-        changed = await versioned_files.delete(self._context, FileKind.SECRET, request, caller)
-        return warren_pb2.DeleteSecretResponse(changed=changed)
+        return lambda name: secrets.secret_view(state, name, uses)

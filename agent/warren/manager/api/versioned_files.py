@@ -11,15 +11,14 @@ from typing import Any, TypeVar
 from warren.core.plans import secrets
 from warren.core.specs import shared_files
 from warren.core.specs.merging import SpecEdit
-from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
-from warren.manager.authorization import ApiCaller
+from warren.manager.api.writes import WriteIntent, WriteOptions
 from warren.manager.context import ManagerContext
 from warren.model.secrets import ConfigSpec, FileKind, SecretSpec
 from warren.model.views import ConfigApplied, SecretApplied
 from warren.state import references
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
-from warren.state.commands import PutConfig, PutSecret, RemoveConfig, RemoveSecret
+from warren.state.commands import PutConfig, PutSecret
 
 A = TypeVar("A", SecretApplied, ConfigApplied)
 
@@ -80,27 +79,3 @@ def intent(
         respond=lambda changed, version: replace(response, changed=changed, version=version),
         summary=f"{kind.value} {name} {'created' if edit.before is None else 'changed'}",
     )
-
-
-async def delete(context: ManagerContext, kind: FileKind, request: Any, caller: ApiCaller) -> bool:
-    """Deletes a secret or config, and returns whether it existed.
-
-    Raises FailedPrecondition, which lists its users, if it is in use.
-    """
-    name = request.name
-    remove = RemoveSecret if kind is FileKind.SECRET else RemoveConfig
-
-    def decide(state: ClusterState, options: WriteOptions) -> WriteIntent[bool]:
-        stored = references.stored(state, kind).get(name)
-        if stored is not None:
-            options.require_version(stored.version, f"{kind.value} {name}")
-            secrets.check_unused(state, kind, name)
-        command = remove(name=name, expected_version=request.expected_version)
-        return WriteIntent(
-            command=command if stored is not None else None,
-            version=stored.version if stored is not None else state.index,
-            respond=lambda changed, _: changed,
-            summary=f"{kind.value} {name} removed",
-        )
-
-    return await execute_write(context, WriteOptions.of(request, caller), decide)

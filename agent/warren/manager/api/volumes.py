@@ -10,6 +10,7 @@ from warren.core.specs.merging import SpecEdit
 from warren.core.volumes import volume_drivers
 from warren.manager import time_slices
 from warren.manager.api import fan_out
+from warren.manager.api.kind_api import KindApi
 from warren.manager.api.writes import (
     Decide,
     WriteIntent,
@@ -20,11 +21,12 @@ from warren.manager.api.writes import (
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
+from warren.model import kinds
 from warren.model.errors import WarrenError
 from warren.model.volumes import Volume, VolumeHold, VolumeSpec, VolumeUsage
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
-from warren.state.commands import HoldVolume, PutVolume, ReleaseVolume, RemoveVolume, ResumeVolume
+from warren.state.commands import HoldVolume, PutVolume, ReleaseVolume, ResumeVolume
 
 USAGE_TIMEOUT = timedelta(seconds=3)
 """The time that a node has to measure. It then reports what it has, and continues measuring for the
@@ -34,11 +36,14 @@ Usages = Mapping[str, VolumeUsage]
 """The usage of volumes, keyed by volume ID."""
 
 
-class VolumesApi:
+class VolumesApi(KindApi):
     """Handles the volume RPCs."""
 
+    kind = kinds.VOLUME
+    delete_volume = KindApi.delete
+
     def __init__(self, context: ManagerContext, sessions: Sessions) -> None:
-        self._context = context
+        super().__init__(context)
         self._sessions = sessions
 
     async def apply_volume(
@@ -112,35 +117,6 @@ class VolumesApi:
             return ()
         return tuple(convert.from_message(usage, VolumeUsage) for usage in result)
 
-    async def delete_volume(
-        self, request: warren_pb2.DeleteVolumeRequest, caller: ApiCaller
-    ) -> warren_pb2.DeleteVolumeResponse:
-        """Removes a volume. If it has data on a node, the leader deletes that data
-        asynchronously.
-        """
-        options = WriteOptions.of(request, caller)
-        now = self._context.now()
-
-        def decide(
-            state: ClusterState, options: WriteOptions
-        ) -> WriteIntent[warren_pb2.DeleteVolumeResponse]:
-            stored = state.volumes.get(request.name)
-            needed = stored is not None and not stored.removing
-            if stored is not None and needed:
-                options.require_version(stored.version, f"volume {request.name}")
-                volumes.check_unused(state, request.name)
-            remove = RemoveVolume(
-                name=request.name, expected_version=request.expected_version, now=now
-            )
-            return WriteIntent(
-                command=remove if needed else None,
-                version=stored.version if stored is not None else state.index,
-                respond=lambda changed, _: warren_pb2.DeleteVolumeResponse(changed=changed),
-                summary=f"volume {request.name} removed",
-            )
-
-        return await execute_write(self._context, options, decide)
-
     async def release_volume(
         self, request: warren_pb2.ReleaseVolumeRequest, caller: ApiCaller
     ) -> warren_pb2.ReleaseVolumeResponse:
@@ -212,6 +188,10 @@ class VolumesApi:
 
         options = WriteOptions(caller=caller, dry_run=request.dry_run)
         return await execute_write(self._context, options, decide)
+
+    def plan_removal(self, state: ClusterState, name: str) -> tuple[str, ...]:
+        volumes.check_unused(state, name)
+        return ()
 
 
 def _changed(

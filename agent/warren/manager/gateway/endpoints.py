@@ -11,12 +11,12 @@ from dataclasses import dataclass, field
 from google.protobuf.descriptor import Descriptor, FieldDescriptor
 
 from warren.api import methods, warren_pb2
+from warren.model import kinds
+from warren.model.kinds import Kind
 
 PREFIX = "/api/v1"
 CONTROL = warren_pb2.DESCRIPTOR.services_by_name["Control"]
 """The descriptor of the service that has all user-facing methods."""
-RESOURCES = ("service", "node", "secret", "config", "volume", "route", "import")
-"""The resources that users declare. Each has Get, List, Apply and Delete methods."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,9 +38,9 @@ class RestEndpoint:
         return methods.control(self.method)
 
     @property
-    def section(self) -> str:
-        """The section of a declaration that holds this kind of resource."""
-        return self.noun if self.noun == "cluster" else _plural(self.noun)
+    def kind(self) -> Kind:
+        """The kind that the body declares, unless that is the cluster."""
+        return next(each for each in kinds.KINDS if each.field == self.noun)
 
     def fields(self) -> tuple[FieldDescriptor, ...]:
         """Returns the fields that a request may set, other than path and manifest fields."""
@@ -74,36 +74,14 @@ class RestEndpoint:
         return self.method.startswith("List") or self.method == "MeasureUsage"
 
 
-def _plural(noun: str) -> str:
-    return f"{noun[:-1]}ies" if noun.endswith("y") else f"{noun}s"
-
-
-def _resource_endpoints(noun: str) -> Iterator[RestEndpoint]:
-    name, every = noun.title().replace("_", ""), f"/{_plural(noun).replace('_', '-')}"
-    one = f"{every}/{{name}}"
-    yield RestEndpoint(verb="GET", path=every, method=f"List{_plural(name)}")
-    yield RestEndpoint(verb="GET", path=one, method=f"Get{name}")
-    for verb in ("PUT", "PATCH"):
-        yield RestEndpoint(verb=verb, path=one, method=f"Apply{name}", noun=noun)
-    yield RestEndpoint(verb="DELETE", path=one, method=f"Delete{name}")
-
-
-def _custom_resource_endpoints() -> Iterator[RestEndpoint]:
-    for noun, method, one in (
-        ("custom_resource_definition", "CustomResourceDefinition", "{name}"),
-        ("custom_resource", "CustomResource", "{kind}/{name}"),
-    ):
-        every = f"/{noun.replace('_', '-')}s"
-        yield _get(every, f"List{method}s")
-        yield _get(f"{every}/{one}", f"Get{method}")
-        for verb in ("PUT", "PATCH"):
-            yield RestEndpoint(verb=verb, path=f"{every}/{one}", method=f"Apply{method}", noun=noun)
-        yield _delete(f"{every}/{one}", f"Delete{method}")
-    one = "/custom-resources/{kind}/{name}"
-    yield _get("/custom-resources/{kind}", "ListCustomResources")
-    yield _get("/watch/custom-resources/{kind}", "WatchCustomResources")
-    yield RestEndpoint(verb="PUT", path=f"{one}/status", method="SetCustomResourceStatus")
-    yield _post(f"{one}/finish-deletion", "FinishCustomResourceDeletion")
+def _endpoints_of(kind: Kind) -> Iterator[RestEndpoint]:
+    every = f"/{kind.collection}"
+    one = f"{every}/{{kind}}/{{name}}" if kind is kinds.CUSTOM_RESOURCE else f"{every}/{{name}}"
+    yield _get(every, kind.named("List"))
+    yield _get(one, kind.named("Get"))
+    for verb in ("PUT", "PATCH") if kind.has_apply else ():
+        yield RestEndpoint(verb=verb, path=one, method=kind.named("Apply"), noun=kind.field)
+    yield _delete(one, kind.named("Delete"))
 
 
 def _get(path: str, method: str) -> RestEndpoint:
@@ -129,10 +107,13 @@ def _availability(action: str, availability: str) -> RestEndpoint:
 
 
 ENDPOINTS: tuple[RestEndpoint, ...] = (
-    *(endpoint for noun in RESOURCES for endpoint in _resource_endpoints(noun)),
-    *_resource_endpoints("admission_policy"),
-    *_custom_resource_endpoints(),
-    *_resource_endpoints("ranking"),
+    *(endpoint for kind in kinds.KINDS for endpoint in _endpoints_of(kind)),
+    _get("/custom-resources/{kind}", "ListCustomResources"),
+    _get("/watch/custom-resources/{kind}", "WatchCustomResources"),
+    RestEndpoint(
+        verb="PUT", path="/custom-resources/{kind}/{name}/status", method="SetCustomResourceStatus"
+    ),
+    _post("/custom-resources/{kind}/{name}/finish-deletion", "FinishCustomResourceDeletion"),
     _get("/rollouts", "ListRollouts"),
     _get("/services/{service}/rollout", "GetRollout"),
     _get("/services/{service}/history", "GetHistory"),
@@ -184,9 +165,6 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _get("/identities", "ListIdentities"),
     _get("/identity-ca", "GetIdentityCa"),
     _post("/identity-ca/rotate", "RotateIdentityCa"),
-    _get("/peerings", "ListPeerings"),
-    _get("/peerings/{name}", "GetPeering"),
-    _delete("/peerings/{name}", "DeletePeering"),
     _post("/peerings/{name}/invite", "InvitePeer"),
     _post("/peerings/{name}/accept", "AcceptPeering"),
     _post("/peerings/{name}/pause", "PausePeering"),

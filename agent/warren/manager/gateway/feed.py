@@ -16,6 +16,7 @@ from typing import Any
 from warren.core.placement import rankings
 from warren.manager.context import ManagerContext
 from warren.manager.gateway import streams
+from warren.model import kinds
 from warren.model.errors import WarrenError
 from warren.model.events import Event
 from warren.reports import change_reports
@@ -36,19 +37,8 @@ BATCH_MAX = 20
 NAMES_MAX = 200
 """The maximum number of names per kind in a transition. Above it, all count as changed."""
 
-_KINDS = (
-    "services",
-    "secrets",
-    "configs",
-    "volumes",
-    "routes",
-    "leases",
-    "peerings",
-    "imports",
-    "admission_policies",
-    "custom_resource_definitions",
-    "custom_resources",
-)
+_KINDS = ("leases", *(k.section for k in kinds.KINDS if k not in (kinds.NODE, kinds.RANKING)))
+"""The fields of the state in which every change is reported under its key."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -118,7 +118,7 @@ async def read_all(stream: AsyncGenerator[bytes, None]) -> list[bytes]:
 
 def services(state: ClusterState, query: ListQuery, *, is_short: bool = False) -> bytes:
     """Returns a page of services. `is_short` limits each to the columns of a table."""
-    report = short if is_short else partial(service_reports.service, share_defaults=True)
+    report = short if is_short else partial(service_reports.report, share_defaults=True)
     found = [state.services[name] for name in sorted(state.services)]
     return page(
         found, partial(_service_value, state), query, lambda each: report(view_of(state, each))

@@ -13,16 +13,16 @@ from google.protobuf.message import Message
 from warren.api import convert
 from warren.manager.gateway import serialization
 from warren.manager.gateway.endpoints import ENDPOINTS, RestEndpoint
-from warren.model import containers, manifest
-from warren.model.admission import AdmissionPolicyView
+from warren.model import containers, kinds, manifest
 from warren.model.errors import InvalidInput
 from warren.model.route_views import RouteView
 from warren.model.services import ServiceMode, ServiceSpec
-from warren.model.views import ConfigView, NodeView, ServiceView, VolumeView
+from warren.model.views import ConfigView, ServiceView
 
 PARAMETER = "manifest"
 
 _PUT_BY_PATH = {each.path: each for each in ENDPOINTS if each.verb == "PUT" and each.noun}
+_KIND_BY_VIEW = {kind.view: kind for kind in kinds.KINDS}
 
 
 def put_of(endpoint: RestEndpoint) -> RestEndpoint | None:
@@ -38,17 +38,11 @@ def of_view(message: Message) -> dict[str, Any]:
             return _service(view.service.spec)
         case ConfigView() if not view.spec.from_:
             return {**_written(view.spec), **_content(view.versions[-1].data)}
-        case VolumeView():
-            return _written(view.volume.spec)
-        case AdmissionPolicyView():
-            return _written(view.policy.spec)
-        case NodeView():
-            return _written(view.node.spec)
         case RouteView() if not view.spec.name:
             service = view.id.partition(".")[0]
             problem = f"route {view.id} is part of service {service}; get the service's manifest"
             raise InvalidInput(problem, path=PARAMETER)
-    return _written(view.spec)
+    return _written(_KIND_BY_VIEW[type(view)].spec_of(view))
 
 
 def _written(spec: Any) -> dict[str, Any]:

@@ -31,13 +31,13 @@ from warren.manager.gateway import (
 from warren.manager.gateway.endpoints import CONTROL, ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.lists import TaskRow
 from warren.model import declarations, port_forms
+from warren.model.clusters import ClusterSpec
 from warren.model.constraints import Pattern, Range
 from warren.model.custom_resources import CustomResourceStatus
 from warren.model.declarations import Ownership
 from warren.model.events import Event
 from warren.model.field_docs import FieldDoc, is_switch
 from warren.model.json_objects import JsonObject
-from warren.model.rankings import RankingSpec
 from warren.model.services import Bytes, Protocol, Secret
 from warren.model.views import ServiceView
 from warren.reports import change_reports, service_reports
@@ -190,7 +190,7 @@ def _responses(answer: Schema, kind: str = "application/json") -> Schema:
 
 def _response_schema(endpoint: RestEndpoint, message: Any, schemas: dict[str, Schema]) -> Schema:
     if endpoint.method == "ListServices":
-        schemas["ServiceInList"] = schema_inference.schema_of(ServiceView, service_reports.service)
+        schemas["ServiceInList"] = schema_inference.schema_of(ServiceView, service_reports.report)
         schemas["ShortService"] = schema_inference.schema_of(ServiceView, lists.short)
         named = ("ServiceInList", "ShortService")
         return _page({"anyOf": [{"$ref": f"#/components/schemas/{name}"} for name in named]})
@@ -284,10 +284,11 @@ def _manifest_schema(endpoint: RestEndpoint, schemas: dict[str, Schema]) -> Sche
     """Returns the schema of the endpoint's manifests, derived from their dataclasses."""
     if endpoint.method == "SetCustomResourceStatus":
         return _type_schema(CustomResourceStatus, schemas)
-    if endpoint.noun == "ranking":
-        return _type_schema(RankingSpec, schemas)
+    if endpoint.noun == "cluster":
+        return _type_schema(ClusterSpec, schemas)
     if endpoint.noun:
-        return _type_schema(declarations.MANIFESTS[endpoint.section], schemas)
+        kind = endpoint.kind
+        return _type_schema(declarations.MANIFESTS.get(kind.section, kind.spec), schemas)
     sections = {name: _type_schema(kind, schemas) for name, kind in declarations.MANIFESTS.items()}
     listed = {
         name: one if name == "cluster" else {"type": "array", "items": one}

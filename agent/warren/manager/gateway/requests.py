@@ -4,7 +4,7 @@ Declared objects are parsed like manifests, by `model/declarations.py`.
 """
 
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import fields
+from dataclasses import fields, replace
 from datetime import UTC, datetime
 from typing import Any
 
@@ -12,17 +12,15 @@ from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.message import Message
 from starlette.requests import Request
 
-from warren.api import convert
-from warren.client.calls import declaration_calls
+from warren.api import convert, declaration_requests
 from warren.manager.api.declarations import check_section_size
 from warren.manager.gateway import field_types
 from warren.manager.gateway.endpoints import RestEndpoint
 from warren.manager.gateway.field_types import FieldType
-from warren.model import declarations, manifest, units
+from warren.model import builds, declarations, manifest, units
 from warren.model.custom_resources import CustomResourceStatus
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import InvalidInput
-from warren.model.rankings import RankingSpec
 from warren.model.services import ServiceMode
 
 SECTION_ITEMS_MAX = 1000
@@ -57,24 +55,19 @@ def declare(message: Any, endpoint: RestEndpoint, name: str, data: object) -> No
 
     A PUT resets omitted fields to their defaults. Other requests leave them unchanged.
     """
-    noun, section = endpoint.noun, endpoint.section
+    noun = endpoint.noun
     if not isinstance(data, dict):
         raise InvalidInput("must be an object", path=noun)
     if data.setdefault("name", name) != name and noun != "cluster":
         raise InvalidInput(f"must be {name}, as in the request URL", path=f"{noun}.name")
     if noun == "cluster":
         data.pop("name")
-    found = _parse(noun, section, data)
-    message.spec.CopyFrom(convert.to_message(found.spec))
+    found = _parse(endpoint, data)
     is_whole = endpoint.verb == "PUT" and not endpoint.fixed
     given = _all_fields(found) if is_whole else found.fields
     if noun == "node":  # The URL may hold the node's ID, which must not rename it.
         message.name, given = name, tuple(each for each in given if each != "name")
-    message.fields.extend(given)
-    if found.value is not None:
-        message.value = found.value
-    if found.update_override:
-        message.update_override = found.update_override
+    declaration_requests.fill(message, replace(found, fields=given))
 
 
 def with_kind(data: object, kind: str) -> object:
@@ -90,15 +83,13 @@ def set_status(message: Any, data: object) -> None:
     message.status.CopyFrom(convert.to_message(status))
 
 
-def _parse(noun: str, section: str, data: object) -> Declared[Any]:
-    if noun == "ranking":  # It changes too often to be a section of a declaration.
-        spec, given = manifest.parse(RankingSpec, data, noun)
+def _parse(endpoint: RestEndpoint, data: object) -> Declared[Any]:
+    if endpoint.noun == "cluster":
+        spec, given = manifest.parse_cluster(data)
         return Declared(spec=spec, fields=given)
-    declaration = declarations.parse({section: [data]}, _no_file)
-    declaration.require_built()
-    parsed: Any = getattr(declaration, section)
-    found: Declared[Any] = parsed if noun == "cluster" else parsed[0]
-    return found
+    if endpoint.noun == "service":
+        Declaration(builds=tuple(builds.split(data)[1])).require_built()
+    return declarations.parse_one(endpoint.kind, data, _no_file)
 
 
 def _all_fields(found: Declared[Any]) -> tuple[str, ...]:
@@ -122,7 +113,7 @@ def declaration(data: object) -> Message:
     sections = {key: _section(key, data[key]) for key in declarations.SECTIONS if key in data}
     parsed: Declaration = declarations.parse(sections, _no_file)
     parsed.require_built()
-    return declaration_calls.request_of(parsed, owner[0])
+    return declaration_requests.request_of(parsed, owner[0])
 
 
 def _section(name: str, value: object) -> list[Any]:

@@ -159,7 +159,7 @@ class RestHandlers:
         def write(key: str) -> dict[str, Any]:
             definition = state.custom_resource_definitions[found[key].spec.kind]
             shown = replace(found[key], controlled=definition.spec.controlled)
-            return custom_resource_reports.resource(shown)
+            return custom_resource_reports.report(shown)
 
         return json_response(await lists.page_of(sorted(found), query, write))
 

@@ -6,32 +6,21 @@ from typing import Any
 
 from google.protobuf.message import Message
 
+from warren import reports
 from warren.api import convert
 from warren.manager.gateway import field_types
-from warren.model import manifest, units
+from warren.model import kinds, manifest, units
 from warren.model.accesses import Access
-from warren.model.admission import AdmissionPolicySpec, AdmissionPolicyView
 from warren.model.certificates import CertificateView
 from warren.model.clusters import ClusterSpec
 from warren.model.custom_resources import (
-    CustomResource,
-    CustomResourceDefinitionSpec,
-    CustomResourceDefinitionView,
-    CustomResourceSpec,
     CustomResourceStatus,
 )
 from warren.model.events import Event
 from warren.model.identity_ca import IdentityCaView, IdentityView
-from warren.model.imports import ImportSpec, ImportView
 from warren.model.leases import LeaseView
-from warren.model.nodes import NodeSpec
-from warren.model.peerings import PeeringView
 from warren.model.provenance import Provenance
-from warren.model.rankings import RankingSpec, RankingView
 from warren.model.rollouts import Rollout
-from warren.model.route_views import RouteView
-from warren.model.routes import NamedRoute
-from warren.model.secrets import ConfigSpec, SecretSpec
 from warren.model.service_graph import ServiceGraph
 from warren.model.services import ServiceSpec
 from warren.model.stores import StoreMoved, StoreView
@@ -39,7 +28,6 @@ from warren.model.usage_history import UsageHistory
 from warren.model.views import (
     AutolockView,
     ClusterView,
-    ConfigView,
     JoinTokenView,
     LogLine,
     MeshView,
@@ -50,32 +38,23 @@ from warren.model.views import (
     RolloutView,
     RunView,
     SecretKeysView,
-    SecretView,
     ServiceHistory,
     ServiceView,
-    VolumeView,
 )
-from warren.model.volumes import Volume, VolumeSpec
+from warren.model.volumes import Volume
 from warren.reports import (
-    admission_reports,
     change_reports,
     cluster_reports,
     credential_reports,
-    custom_resource_reports,
-    file_reports,
     identity_reports,
-    import_reports,
     mesh_reports,
     node_reports,
-    peering_reports,
-    ranking_reports,
     rollout_reports,
     route_reports,
     run_reports,
     service_reports,
     traffic_reports,
     usage_history_reports,
-    volume_reports,
 )
 
 Report = Callable[[Any], object]
@@ -85,7 +64,7 @@ def service(view: ServiceView) -> dict[str, Any]:
     """Returns the report of a service, with its tasks and its latest rollout."""
     rollout = rollout_reports.rollout(view.rollout) if view.rollout is not None else None
     return {
-        **service_reports.service(view),
+        **service_reports.report(view),
         "provenance": _provenance(view.service.provenance),
         "tasks": service_reports.tasks(view),
         "rollout": rollout,
@@ -93,7 +72,7 @@ def service(view: ServiceView) -> dict[str, Any]:
 
 
 def _node(view: NodeView) -> dict[str, Any]:
-    return {**node_reports.node(view), "provenance": _provenance(view.node.provenance)}
+    return {**node_reports.report(view), "provenance": _provenance(view.node.provenance)}
 
 
 def _provenance(found: Provenance | None) -> dict[str, Any]:
@@ -109,45 +88,29 @@ def _provenance(found: Provenance | None) -> dict[str, Any]:
 
 
 _REPORT_BY_TYPE: Mapping[type, Report] = {
+    **{kind.spec: manifest.to_dict for kind in kinds.KINDS if kind.has_apply},
+    **{kind.view: reports.of_kind(kind) for kind in kinds.KINDS},
     Access: credential_reports.access,
-    AdmissionPolicySpec: manifest.to_dict,
-    AdmissionPolicyView: admission_reports.report,
     AutolockView: credential_reports.autolock,
     CertificateView: route_reports.certificate,
     ClusterSpec: manifest.to_dict,
     ClusterView: cluster_reports.cluster,
-    ConfigSpec: manifest.to_dict,
-    ConfigView: file_reports.config,
-    CustomResource: custom_resource_reports.resource,
-    CustomResourceDefinitionSpec: manifest.to_dict,
-    CustomResourceDefinitionView: custom_resource_reports.definition,
-    CustomResourceSpec: manifest.to_dict,
     CustomResourceStatus: manifest.to_dict,
     Event: change_reports.event,
     IdentityCaView: identity_reports.ca_report,
     IdentityView: identity_reports.report,
-    ImportSpec: manifest.to_dict,
-    ImportView: import_reports.report,
     JoinTokenView: credential_reports.join_token,
     LeaseView: cluster_reports.lease,
     LogLine: lambda line: service_reports.log_line(line, ""),
     MeshView: mesh_reports.mesh,
-    NamedRoute: manifest.to_dict,
     NodeImages: node_reports.node_images,
-    NodeSpec: manifest.to_dict,
     NodeView: _node,
-    PeeringView: peering_reports.peering,
-    RankingSpec: manifest.to_dict,
-    RankingView: ranking_reports.report,
     Rebalanced: node_reports.rebalanced,
     Rollout: rollout_reports.rollout_record,
     RolloutPlan: rollout_reports.rollout_plan,
     RolloutView: rollout_reports.rollout,
-    RouteView: route_reports.route,
     RunView: run_reports.report,
     SecretKeysView: credential_reports.secret_keys,
-    SecretSpec: manifest.to_dict,
-    SecretView: file_reports.secret,
     ServiceGraph: traffic_reports.graph,
     ServiceHistory: rollout_reports.history,
     ServiceSpec: service_reports.spec,
@@ -156,8 +119,6 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     StoreView: cluster_reports.store,
     UsageHistory: usage_history_reports.history,
     Volume: lambda found: manifest.to_dict(found.spec),
-    VolumeSpec: manifest.to_dict,
-    VolumeView: volume_reports.volume,
 }
 REPORTS = {kind.__name__: (kind, report) for kind, report in _REPORT_BY_TYPE.items()}
 """The model class and the report function for each message name."""

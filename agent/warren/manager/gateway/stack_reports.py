@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from warren.manager.gateway import lists
+from warren.model import kinds
 from warren.model.errors import NotFound
 from warren.model.provenance import ObjectKind
 from warren.model.secrets import FileKind
@@ -129,13 +130,11 @@ def _others(
 ) -> list[StackObject]:
     """Returns the objects other than services that the owner declares, or that are in `used`."""
     return [
-        StackObject(
-            kind.name.lower(), each.spec.name if kind is ObjectKind.NODE else key, _owner(each)
-        )
-        for kind, field in provenances.STATE_FIELDS.items()
-        if kind is not ObjectKind.SERVICE
-        for key, each in sorted(getattr(state, field).items())
-        if _owner(each) == owner or (kind, key) in used
+        StackObject(kind.field, each.spec.name if kind is kinds.NODE else key, _owner(each))
+        for kind in kinds.DECLARED
+        if kind is not kinds.SERVICE
+        for key, each in sorted(getattr(state, kind.section).items())
+        if _owner(each) == owner or (kind.key, key) in used
     ]
 
 

@@ -28,7 +28,7 @@ def test_the_list_shows_failing_conditions_of_a_ready_node() -> None:
 
 
 def test_the_report_has_every_condition_and_the_node_stays_ready() -> None:
-    report = node_reports.node(NodeView(node=replace(a_node(), conditions=CONDITIONS)))
+    report = node_reports.report(NodeView(node=replace(a_node(), conditions=CONDITIONS)))
 
     shown = redaction.without_secrets(report, set())
 
@@ -45,7 +45,7 @@ def test_a_silent_node_is_listed_as_silent_and_reported_as_ready() -> None:
     silent = a_node(silent_since=a_node().joined_at, message="no heartbeat")
 
     row = node._row(NodeView(node=silent))
-    shown = redaction.without_secrets(node_reports.node(NodeView(node=silent)), set())
+    shown = redaction.without_secrets(node_reports.report(NodeView(node=silent)), set())
 
     assert (row[2].split()[0], row[-1]) == ("silent", "no heartbeat")
     assert (shown["state"], shown["silent_since"]) == ("ready", shown["joined_at"])

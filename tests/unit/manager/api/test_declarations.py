@@ -2,13 +2,9 @@
 
 import pytest
 from warren.api import convert, warren_pb2
-from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
-from warren.manager.api.custom_resource_definitions import CustomResourceDefinitionsApi
-from warren.manager.api.custom_resources import CustomResourcesApi
-from warren.manager.api.declarations import DeclarationsApi, ResourceApis
-from warren.manager.api.imports import ImportsApi
+from warren.manager.api.declarations import DeclarationsApi
 from warren.manager.api.nodes import NodesApi
 from warren.manager.api.routes import RoutesApi
 from warren.manager.api.secrets import SecretsApi
@@ -17,6 +13,7 @@ from warren.manager.api.volumes import VolumesApi
 from warren.manager.authorization import ROOT, ApiCaller
 from warren.manager.workers.sessions import Sessions
 from warren.model.errors import FailedPrecondition
+from warren.model.provenance import ObjectKind
 from warren.model.secrets import SecretReference, SecretSpec
 from warren.testing.builders import a_spec
 
@@ -27,19 +24,15 @@ CALLER = ApiCaller(name="alice", roles=ROOT.roles, call="one", origin="job 7")
 
 def an_api(kit: Kit, services: ServicesApi | None = None) -> DeclarationsApi:
     context = kit.context
-    parts = ResourceApis(
-        secrets=SecretsApi(context),
-        configs=ConfigsApi(context),
-        volumes=VolumesApi(context, Sessions()),
-        nodes=NodesApi(context),
-        cluster=ClusterApi(context),
-        services=services or ServicesApi(context),
-        routes=RoutesApi(context, Sessions()),
-        imports=ImportsApi(context),
-        custom_resource_definitions=CustomResourceDefinitionsApi(context),
-        custom_resources=CustomResourcesApi(context),
-        admission_policies=AdmissionPoliciesApi(context),
-    )
+    parts = {
+        ObjectKind.SECRET: SecretsApi(context),
+        ObjectKind.CONFIG: ConfigsApi(context),
+        ObjectKind.VOLUME: VolumesApi(context, Sessions()),
+        ObjectKind.NODE: NodesApi(context),
+        ObjectKind.CLUSTER: ClusterApi(context),
+        ObjectKind.SERVICE: services or ServicesApi(context),
+        ObjectKind.ROUTE: RoutesApi(context, Sessions()),
+    }
     return DeclarationsApi(context, parts)
 
 

@@ -5,9 +5,8 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from warren.api import convert, warren_pb2
+from warren.api import convert, declaration_requests, warren_pb2
 from warren.client.answers import DeclarationApplied
-from warren.client.calls import declaration_calls
 from warren.core.assignments import assignment
 from warren.core.placement import dependencies
 from warren.core.plans import import_views
@@ -47,7 +46,7 @@ async def declare(kit: Kit, text: str, *, dry_run: bool = False) -> DeclarationA
     sections = manifest_text.sections_in(text.encode(), "file")
     ownership = Ownership(owner="me", prune=True, prune_keys=True)
     declaration = declarations.parse(sections, lambda _: b"")
-    request = declaration_calls.request_of(declaration, ownership, dry_run=dry_run)
+    request = declaration_requests.request_of(declaration, ownership, dry_run=dry_run)
     response = await an_api(kit).apply_declaration(request, ROOT)
     return convert.from_message(response, DeclarationApplied)
 

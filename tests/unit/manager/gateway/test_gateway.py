@@ -44,7 +44,7 @@ async def test_a_list_matches_the_cli_output_and_is_paginated() -> None:
         state = site.manager.context.store.state
         view = object_views.service_view(state, "web", site.manager.context.now())
         assert [each["name"] for each in first.body["items"]] == ["mail", "shop"]
-        assert second.body == {"items": [service_reports.service(view)], "total": 3}
+        assert second.body == {"items": [service_reports.report(view)], "total": 3}
         assert [each["name"] for each in found.body["items"]] == ["shop"]
 
 

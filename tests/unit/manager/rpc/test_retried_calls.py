@@ -7,8 +7,7 @@ from datetime import timedelta
 
 import pytest
 from google.protobuf import json_format
-from warren.api import methods, warren_pb2
-from warren.client.calls import declaration_calls
+from warren.api import declaration_requests, methods, warren_pb2
 from warren.manager import handlers as routes
 from warren.manager.authorization import ROOT
 from warren.manager.rpc.call_results import CallResults
@@ -26,7 +25,7 @@ RETRY = replace(FIRST, attempt=2)
 
 def declaration(ownership=None, **sections):
     parsed = declarations.parse(sections, read=None)
-    return declaration_calls.request_of(parsed, ownership or declarations.Ownership())
+    return declaration_requests.request_of(parsed, ownership or declarations.Ownership())
 
 
 def part(section, **manifest):

@@ -2,11 +2,8 @@
 import {html} from "./preact.js";
 import {pathSegment} from "./routing.js";
 
-const COLLECTIONS = {
-  service: "services", job: "jobs", task: "tasks", stack: "stacks", node: "nodes", route: "routes", volume: "volumes",
-  secret: "secrets", config: "configs", admission_policy: "admission-policies", ranking: "rankings",
-  custom_resource_definition: "custom-resources",
-};
+// The manager writes this table into the page, from views.py.
+const VIEWS = JSON.parse(document.getElementById("views").textContent);
 // These kinds have no page for one object, so their links search a list.
 const LISTS = {certificate: "certificates", peering: "federation", import: "federation", image: "images"};
 
@@ -14,7 +11,9 @@ const LISTS = {certificate: "certificates", peering: "federation", import: "fede
 export function urlOf(kind, name) {
   if (kind === "custom_resource") return `/custom-resources/${name.split("/").map(pathSegment).join("/")}`;
   if (Object.hasOwn(LISTS, kind)) return `/${LISTS[kind]}?search=${pathSegment(name)}`;
-  return Object.hasOwn(COLLECTIONS, kind) ? `/${COLLECTIONS[kind]}/${pathSegment(name)}` : null;
+  const plural = `${kind}s`.replace(/ys$/, "ies").replaceAll("_", "-");
+  const list = `/${kind === "custom_resource_definition" ? "custom-resources" : plural}/`;
+  return VIEWS.some(view => view.path.startsWith(`${list}{`)) ? list + pathSegment(name) : null;
 }
 
 export const serviceUrl = name => urlOf("service", name);

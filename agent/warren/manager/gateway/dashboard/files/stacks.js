@@ -9,11 +9,11 @@ import {DetailPage, Facts, ListPage, Pagination, RadioGroup, Search, Section, Ta
 import {UsageCharts} from "./charts.js";
 
 const HEALTH_CLASSES = {healthy: "good", converging: "busy", failing: "bad"};
-const KINDS = ["services", "routes", "secrets", "configs", "volumes", "imports", "admission_policies",
-  "custom_resource_definitions", "custom_resources", "nodes"];
+const NEVER_IN_STACKS = ["index", "cluster", "leases", "peerings", "rankings"];
 
 const affectsServices = change => affects(change, "services");
-const affectsObjects = change => KINDS.some(kind => affects(change, kind));
+const affectsObjects = change =>
+  affectsServices(change) || Object.keys(change).some(kind => !NEVER_IN_STACKS.includes(kind));
 const Health = ({of}) => html`<${State} of=${of} as=${HEALTH_CLASSES[of]} />`;
 
 // During a rollout, more tasks may be running than desired.

@@ -1,16 +1,15 @@
-"""Converts secrets and configs to plain data."""
+"""Converts secrets to plain data, without their values."""
 
 from typing import Any
 
 from warren.model import manifest, units
 from warren.model.secrets import FileImportView
 from warren.model.views import (
-    ConfigView,
     SecretView,
 )
 
 
-def secret(view: SecretView) -> dict[str, Any]:
+def report(view: SecretView) -> dict[str, Any]:
     """Returns a secret's metadata, never its values."""
     return {
         **manifest.to_dict(view.spec),
@@ -40,28 +39,3 @@ def file_import(view: FileImportView | None) -> dict[str, Any] | None:
         return None
     due_at = units.format_time(view.due_at) if view.due_at is not None else None
     return {"state": view.state.value, "message": view.message, "due_at": due_at}
-
-
-def config(view: ConfigView) -> dict[str, Any]:
-    """Returns a config, with the content of its latest version if the view includes it."""
-    newest = view.versions[-1]
-    return {
-        **manifest.to_dict(view.spec),
-        "version": newest.number,
-        "created_at": units.format_time(view.created_at),
-        "updated_at": units.format_time(view.updated_at),
-        "services": list(view.services),
-        "data": newest.data.decode(errors="replace"),
-        "versions": [
-            {
-                "version": each.number,
-                "created_at": units.format_time(each.created_at),
-                "services": list(each.services),
-            }
-            for each in view.versions
-            if each.number
-        ],
-        "import": file_import(view.imported),
-        "owner": view.owner,
-        "expected_version": view.version,
-    }
