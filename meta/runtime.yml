@@ -1,7 +1,7 @@
 ---
 requires_ansible: ">=2.19.14"
 action_groups:
-  # These modules call the cluster API and share its connection options.
+  # These modules call the cluster API and share its connection options. `make generate` lists them.
   warren:
     - warren_access
     - warren_admission_policy
@@ -19,16 +19,17 @@ action_groups:
     - warren_copy
     - warren_custom_resource
     - warren_custom_resource_definition
+    - warren_custom_resource_definition_info
     - warren_custom_resource_info
     - warren_custom_resource_status
     - warren_exec
-    - warren_lease
     - warren_identity_ca
     - warren_identity_info
     - warren_image
     - warren_import
     - warren_import_info
     - warren_job
+    - warren_lease
     - warren_logs
     - warren_mesh_info
     - warren_mesh_keys
@@ -44,6 +45,7 @@ action_groups:
     - warren_rollout
     - warren_rollout_info
     - warren_route
+    - warren_route_info
     - warren_secret
     - warren_secret_info
     - warren_secret_keys

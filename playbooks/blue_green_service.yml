@@ -25,6 +25,8 @@
 #   warren_context               context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
 #                                inventory's warren_cluster_name, then the current context)
 #
+# The sections of a declaration that are extra variables, such as `secrets` in -e @FILE, are applied too.
+#
 # Later jobs in an AWX workflow receive rollout_id.
 - name: Add a helper host that can abort the rollout
   hosts: localhost
@@ -100,6 +102,7 @@
         - name: Start the new tasks
           warren.core.warren_apply:
             services: "{{ [selected_from.service] if selected_from.service else [] }}"
+            sections: "{{ lookup('warren.core.sections') }}"
             compose: "{{ selected_from.compose }}"
             without_docker_socket: "{{ selected_from.without_docker_socket }}"
             prune: "{{ selected_from.compose | length > 0 }}"

@@ -32,6 +32,9 @@
 #   warren_context       context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
 #                        inventory's warren_cluster_name, then the current context)
 #
+# The other sections of a declaration, such as `secrets`, `configs` and `volumes`, are applied if they are extra
+# variables, as with -e @FILE.
+#
 # Later jobs in an AWX workflow receive rollout_id (of the first service that has a rollout) and rollout_ids
 # (by service), even if waiting failed.
 #
@@ -78,6 +81,7 @@
         admission_policies: "{{ deploy_answers.admission_policies }}"
         custom_resource_definitions: "{{ deploy_answers.custom_resource_definitions }}"
         custom_resources: "{{ deploy_answers.custom_resources }}"
+        sections: "{{ lookup('warren.core.sections', *deploy_answers) }}"
         compose: "{{ deploy_answers.compose }}"
         without_docker_socket: "{{ deploy_answers.without_docker_socket }}"
         owner: "{{ deploy_owner | default(omit, true) }}"

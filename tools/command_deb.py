@@ -9,6 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from ansible_collections.warren.core.plugins.module_utils.architectures import MACHINES
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_wheels
 
 NUMBERS = {"bookworm": 12, "trixie": 13}
@@ -34,7 +35,7 @@ def build(wheel: Path, version: str, release: str, work: Path, place: Path) -> P
     argv += ["--no-warn-conflicts"]  # pip would check the environment that it runs in.
     argv += ["--implementation=cp", f"--python-version={python}"]
     argv += [f"--abi={abi}" for abi in (f"cp{python.replace('.', '')}", "abi3", "none")]
-    machine = bundle_wheels.MACHINES[architecture]
+    machine = MACHINES[architecture]
     argv += [f"--platform={tag}" for tag in bundle_wheels.platforms(machine, glibc)]
     subprocess.run([*argv, str(wheel)], check=True)
     shutil.rmtree(tree / LIBRARY / "bin", ignore_errors=True)

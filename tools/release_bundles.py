@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.warren.core.plugins.filter.cache_directory import cache_directory
+from ansible_collections.warren.core.plugins.module_utils import architectures
 from ansible_collections.warren.core.plugins.module_utils.bundle import (
     bundle_debs,
     bundle_files,
@@ -26,7 +27,7 @@ from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files im
 from tools import archives, debian_sources, wheel_licenses
 
 ROOT = Path(__file__).resolve().parent.parent
-ARCHITECTURES = ("amd64", "arm64")
+ARCHITECTURES = architectures.SUPPORTED
 SANDBOX_PACKAGE = "catatonit"
 NOTICE = """\
 This is the portable bundle of Warren {version} for {architecture}. To install from it, set

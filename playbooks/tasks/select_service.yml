@@ -9,6 +9,7 @@
 
 - name: Find the services that the Compose files would roll out
   warren.core.warren_apply:
+    sections: "{{ lookup('warren.core.sections') }}"
     compose: "{{ selected_from.compose }}"
     without_docker_socket: "{{ selected_from.without_docker_socket }}"
     prune: true

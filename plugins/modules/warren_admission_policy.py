@@ -144,6 +144,7 @@ path:
 import contextlib
 from typing import Any
 
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
@@ -168,8 +169,7 @@ def main() -> None:
     module = WarrenModule(
         {
             **SPEC_ARGUMENTS,
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-            "expected_version": {"type": "int", "default": 0},
+            **objects.STATE_ARGUMENTS,
         }
     )
     run(module, lambda: absent(module) if module.params["state"] == "absent" else present(module))
@@ -188,9 +188,9 @@ def present(module: WarrenModule) -> dict[str, Any]:
         )
     for warning in applied.warnings:
         module.warn(warning)
-    diff = _diff(spec.name, *changed_lines(applied.changes))
-    if applied.plan:
-        diff["prepared"] = "".join(f"{line}\n" for line in applied.plan)
+    diff = objects.diff(
+        f"admission-policy {spec.name}", changed_lines(applied.changes), applied.plan
+    )
     return {
         "changed": applied.changed,
         "policy": {**manifest.to_dict(applied.after), "expected_version": applied.version},
@@ -202,18 +202,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
 
 def absent(module: WarrenModule) -> dict[str, Any]:
     """Removes the policy if it exists."""
-    name = module.params["name"]
-    with module.client() as client:
-        changed = client.delete_admission_policy(
-            name, expected_version=module.params["expected_version"], dry_run=module.check_mode
-        )
-    diff = _diff(name, f"name: {name}\n" if changed else "", "")
-    return {"changed": changed, "policy": {}, "changes": [], "plan": [], "diff": diff}
-
-
-def _diff(name: str, before: str, after: str) -> dict[str, str]:
-    header = f"admission-policy {name}"
-    return {"before_header": header, "after_header": header, "before": before, "after": after}
+    return objects.absent(module, "admission-policy", policy={}, plan=[])
 
 
 if __name__ == "__main__":

@@ -81,30 +81,15 @@ path:
   type: str
 """
 
-import contextlib
-from typing import Any
-
-from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
-
-with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
-    from warren.reports import admission_policy_reports
+from ansible_collections.warren.core.plugins.module_utils.api import objects
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule
 
 
 def main() -> None:
     """Runs the module."""
-    module = WarrenModule({"name": {"type": "str"}, "stale": {"type": "bool", "default": False}})
-    run(module, lambda: read(module))
-
-
-def read(module: WarrenModule) -> dict[str, Any]:
-    """Returns the requested policies."""
-    name = module.params["name"]
-    with module.client() as client:
-        views = client.list_admission_policies(stale=module.params["stale"], violations=True)
-    found = [
-        admission_policy_reports.report(v) for v in views if name in (None, v.policy.spec.name)
-    ]
-    return {"changed": False, "exists": bool(found), "policies": found}
+    objects.run_info(
+        WarrenModule(objects.INFO_ARGUMENTS), "admission-policy", "policies", violations=True
+    )
 
 
 if __name__ == "__main__":

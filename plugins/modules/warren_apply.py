@@ -38,6 +38,13 @@ options:
     type: list
     elements: path
     version_added: 0.2.0
+  sections:
+    description:
+      - Manifests by section, as in a file for C(warren apply -f). They are applied together with
+        those of the other options.
+    type: dict
+    default: {}
+    version_added: 0.4.0
   services:
     description:
       - Manifests of services and jobs. The keys are the options of M(warren.core.warren_service)
@@ -376,6 +383,7 @@ def main() -> None:
             "custom_resources": {"type": "raw"},
             "nodes": {"type": "raw"},
             "cluster": {"type": "dict"},
+            "sections": {"type": "dict", "default": {}},
             "owner": {"type": "str"},
             "prune": {"type": "bool", "default": False},
             "prune_volumes": {"type": "bool", "default": False},

@@ -156,6 +156,7 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.warren.core.plugins.module_utils.architectures import SUPPORTED, normalized
 from ansible_collections.warren.core.plugins.module_utils.bundle import (
     bundle_files,
     bundle_sections,
@@ -171,7 +172,6 @@ from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_sections
     Section,
 )
 
-ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "arm64": "arm64"}
 RELEASES = {ETCD: {}, **{name: {"python": row[0]} for name, row in bundle_wheels.RELEASES.items()}}
 
 _DIRECTORIES = ("debs", "wheels", "images", "runtime", "amd64", "arm64")
@@ -399,9 +399,9 @@ def _architectures(params: dict[str, Any]) -> list[str]:
         return sorted(set(params["architectures"]))
     if params["architecture"]:
         return [params["architecture"]]
-    if machine not in ARCHITECTURES:
+    if normalized(machine) not in SUPPORTED:
         raise BundleError(f"bundle: architecture: {machine} is not supported")
-    return [ARCHITECTURES[machine]]
+    return [normalized(machine)]
 
 
 def _summary(manifest: dict[str, Any]) -> dict[str, Any]:

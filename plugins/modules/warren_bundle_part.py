@@ -82,11 +82,10 @@ from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.warren.core.plugins.module_utils import architectures
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 from ansible_collections.warren.core.plugins.module_utils.host import versioned_directories
-
-MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 
 
 def main() -> None:
@@ -94,7 +93,7 @@ def main() -> None:
         argument_spec={
             "bundle": {"type": "path", "required": True},
             "release": {"type": "str", "required": True},
-            "architecture": {"type": "str", "choices": list(MACHINES)},
+            "architecture": {"type": "str", "choices": list(architectures.SUPPORTED)},
             "path": {"type": "path", "default": "/opt/warren/bundle"},
             "part": {"type": "dict"},
             "archive": {"type": "path"},
@@ -125,7 +124,7 @@ def local_state(directory: Path) -> dict[str, Any]:
 
 def receive(directory: Path, part: dict[str, Any], archive: Path) -> None:
     """Unpacks and verifies the transferred files, and deletes obsolete ones of earlier parts."""
-    if MACHINES.get(part["architecture"]) != platform.machine():
+    if architectures.MACHINES.get(part["architecture"]) != platform.machine():
         raise BundleError(
             f"bundle: built for {part['architecture']}, but this host is {platform.machine()}"
         )

@@ -78,32 +78,16 @@ path:
   type: str
 """
 
-import contextlib
-from typing import Any
-
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.warren import (
-    INFO_ARGUMENTS,
+    SELECTOR_ARGUMENTS,
     WarrenModule,
-    find,
-    run,
 )
-
-with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
-    from warren.reports import config_reports
 
 
 def main() -> None:
     """Runs the module."""
-    module = WarrenModule(INFO_ARGUMENTS)
-    run(module, lambda: read(module))
-
-
-def read(module: WarrenModule) -> dict[str, Any]:
-    """Returns the requested configs."""
-    with module.client() as client:
-        views = find(module, client.get_config, client.list_configs)
-    found = [config_reports.report(view) for view in views]
-    return {"changed": False, "exists": bool(found), "configs": found}
+    objects.run_info(WarrenModule({**objects.INFO_ARGUMENTS, **SELECTOR_ARGUMENTS}), "config")
 
 
 if __name__ == "__main__":

@@ -117,7 +117,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.api import custom_resources
+from ansible_collections.warren.core.plugins.module_utils.api import custom_resources, objects
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
@@ -138,8 +138,7 @@ def main() -> None:
     module = WarrenModule(
         {
             **SPEC_ARGUMENTS,
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-            "expected_version": {"type": "int", "default": 0},
+            **objects.STATE_ARGUMENTS,
         }
     )
     run(module, lambda: absent(module) if module.params["state"] == "absent" else present(module))
@@ -164,13 +163,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
 
 def absent(module: WarrenModule) -> dict[str, Any]:
     """Removes the definition if it exists."""
-    name = module.params["name"]
-    with module.client() as client:
-        changed = client.delete_custom_resource_definition(
-            name, expected_version=module.params["expected_version"], dry_run=module.check_mode
-        )
-    header = f"custom-resource-definition {name}"
-    return {**custom_resources.removed_result(header, name, changed=changed), "definition": {}}
+    return objects.absent(module, "custom-resource-definition", definition={})
 
 
 if __name__ == "__main__":

@@ -79,9 +79,9 @@ import tarfile
 from pathlib import Path
 
 from ansible.module_utils.basic import AnsibleModule
+from ansible_collections.warren.core.plugins.module_utils import architectures
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_images
 from ansible_collections.warren.core.plugins.module_utils.bundle.image_names import full_name
-from ansible_collections.warren.core.plugins.module_utils.host.host_system import ARCHITECTURES
 
 NAME = "io.containerd.image.name"
 PIN = "io.cri-containerd.pinned=pinned"
@@ -158,7 +158,7 @@ def archive_directory(module: AnsibleModule) -> Path:
         )
     directory = Path(module.tmpdir)
     bundle_images.write_sandbox(
-        directory / "pause.tar", name, SANDBOX_PROGRAM, ARCHITECTURES[platform.machine()]
+        directory / "pause.tar", name, SANDBOX_PROGRAM, architectures.normalized(platform.machine())
     )
     return directory
 

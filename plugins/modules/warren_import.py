@@ -160,7 +160,7 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.api import imported_services
+from ansible_collections.warren.core.plugins.module_utils.api import imported_services, objects
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 SPEC_ARGUMENTS = {
@@ -179,8 +179,7 @@ def main() -> None:
     module = WarrenModule(
         {
             **SPEC_ARGUMENTS,
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-            "expected_version": {"type": "int", "default": 0},
+            **objects.STATE_ARGUMENTS,
             "wait": {"type": "bool", "default": False},
             "wait_timeout": {"type": "float", "default": 60.0},
         }
@@ -191,10 +190,10 @@ def main() -> None:
 def reconcile(module: WarrenModule) -> dict[str, Any]:
     """Creates, updates or removes the import."""
     params = module.params
+    if params["state"] == "absent":
+        return objects.absent(module, "import", imported={}, plan=[])
+    given = {name: params[name] for name in SPEC_ARGUMENTS if params[name] is not None}
     with module.client() as client:
-        if params["state"] == "absent":
-            return imported_services.absent(module, client)
-        given = {name: params[name] for name in SPEC_ARGUMENTS if params[name] is not None}
         return imported_services.present(module, client, given)
 
 

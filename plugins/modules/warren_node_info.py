@@ -111,10 +111,10 @@ path:
 import contextlib
 from typing import Any
 
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.warren import (
-    INFO_ARGUMENTS,
+    SELECTOR_ARGUMENTS,
     WarrenModule,
-    find,
     run,
 )
 
@@ -126,7 +126,8 @@ def main() -> None:
     """Runs the module."""
     module = WarrenModule(
         {
-            **INFO_ARGUMENTS,
+            **objects.INFO_ARGUMENTS,
+            **SELECTOR_ARGUMENTS,
             "images": {"type": "bool", "default": False},
             "usage": {"type": "bool", "default": False},
         }
@@ -137,7 +138,7 @@ def main() -> None:
 def read(module: WarrenModule) -> dict[str, Any]:
     """Returns the requested nodes."""
     with module.client() as client:
-        views = find(module, client.get_node, client.list_nodes, lambda view: view.node.spec)
+        views = objects.find(module, client, "node")
         nodes = [node_reports.report(view) for view in views]
         if nodes and module.params["images"]:
             listed = client.list_images([node["name"] for node in nodes])

@@ -123,6 +123,7 @@ path:
 import contextlib
 from typing import Any
 
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
@@ -144,8 +145,7 @@ def main() -> None:
     module = WarrenModule(
         {
             **SPEC_ARGUMENTS,
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-            "expected_version": {"type": "int", "default": 0},
+            **objects.STATE_ARGUMENTS,
         }
     )
     run(module, lambda: absent(module) if module.params["state"] == "absent" else present(module))
@@ -159,8 +159,12 @@ def present(module: WarrenModule) -> dict[str, Any]:
         applied = client.apply_ranking(
             spec, expected_version=module.params["expected_version"], dry_run=module.check_mode
         )
+    for warning in applied.warnings:
+        module.warn(warning)
     return {
-        **result_of(module, applied, changed_lines(applied.changes)),
+        "changed": applied.changed,
+        "plan": list(applied.plan),
+        "diff": objects.diff(f"ranking {spec.name}", changed_lines(applied.changes), applied.plan),
         "ranking": ranking_reports.report(applied.view),
         "changes": change_reports.changes(applied.changes),
     }
@@ -168,24 +172,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
 
 def absent(module: WarrenModule) -> dict[str, Any]:
     """Deletes the ranking if it exists."""
-    name = module.params["name"]
-    with module.client() as client:
-        deleted = client.delete_ranking(
-            name, expected_version=module.params["expected_version"], dry_run=module.check_mode
-        )
-    before = f"name: {name}\n" if deleted.changed else ""
-    return {**result_of(module, deleted, (before, "")), "ranking": {}, "changes": []}
-
-
-def result_of(module: WarrenModule, response: Any, sides: tuple[str, str]) -> dict[str, Any]:
-    """Returns the results that a write and a removal share, and reports their warnings."""
-    for warning in response.warnings:
-        module.warn(warning)
-    header = f"ranking {module.params['name']}"
-    diff = {"before_header": header, "after_header": header, "before": sides[0], "after": sides[1]}
-    if response.plan:
-        diff["prepared"] = "".join(f"{line}\n" for line in response.plan)
-    return {"changed": response.changed, "plan": list(response.plan), "diff": diff}
+    return objects.absent(module, "ranking", ranking={}, plan=[])
 
 
 if __name__ == "__main__":

@@ -75,28 +75,13 @@ path:
   type: str
 """
 
-import contextlib
-from typing import Any
-
-from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
-
-with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.
-    from warren.reports import ranking_reports
+from ansible_collections.warren.core.plugins.module_utils.api import objects
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule
 
 
 def main() -> None:
     """Runs the module."""
-    module = WarrenModule({"name": {"type": "str"}, "stale": {"type": "bool", "default": False}})
-    run(module, lambda: read(module))
-
-
-def read(module: WarrenModule) -> dict[str, Any]:
-    """Returns the requested rankings."""
-    name = module.params["name"]
-    with module.client() as client:
-        views = client.list_rankings(stale=module.params["stale"])
-    found = [ranking_reports.report(view) for view in views if name in (None, view.spec.name)]
-    return {"changed": False, "exists": bool(found), "rankings": found}
+    objects.run_info(WarrenModule(objects.INFO_ARGUMENTS), "ranking")
 
 
 if __name__ == "__main__":

@@ -116,7 +116,7 @@ path:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.api import routes
+from ansible_collections.warren.core.plugins.module_utils.api import objects, routes
 from ansible_collections.warren.core.plugins.module_utils.api.route_arguments import ROUTE_ARGUMENTS
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
@@ -126,12 +126,10 @@ def main() -> None:
     module = WarrenModule(
         {
             "name": {"type": "str", "required": True},
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
-            "expected_version": {"type": "int", "default": 0},
+            **objects.STATE_ARGUMENTS,
             "wait": {"type": "bool", "default": True},
             **ROUTE_ARGUMENTS,
-        },
-        required_if=[("state", "present", ["host"])],
+        }
     )
     run(module, lambda: reconcile(module))
 
@@ -139,12 +137,12 @@ def main() -> None:
 def reconcile(module: WarrenModule) -> dict[str, Any]:
     """Creates, updates or removes the route."""
     params = module.params
+    if params["state"] == "absent":
+        return objects.absent(module, "route", route={})
+    given = {name: params[name] for name in ROUTE_ARGUMENTS if params[name] is not None}
+    if "idle_timeout" in given:
+        given["timeout"] = given.pop("idle_timeout")
     with module.client() as client:
-        if params["state"] == "absent":
-            return routes.absent(module, client)
-        given = {name: params[name] for name in ROUTE_ARGUMENTS if params[name] is not None}
-        if "idle_timeout" in given:
-            given["timeout"] = given.pop("idle_timeout")
         return routes.present(module, client, {"name": params["name"], **given})
 
 

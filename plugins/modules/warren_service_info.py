@@ -81,11 +81,11 @@ path:
 import contextlib
 from typing import Any
 
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.services import current_of_all
 from ansible_collections.warren.core.plugins.module_utils.api.warren import (
-    INFO_ARGUMENTS,
+    SELECTOR_ARGUMENTS,
     WarrenModule,
-    find,
     run,
 )
 
@@ -95,7 +95,13 @@ with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the
 
 def main() -> None:
     """Runs the module."""
-    module = WarrenModule({**INFO_ARGUMENTS, "usage": {"type": "bool", "default": False}})
+    module = WarrenModule(
+        {
+            **objects.INFO_ARGUMENTS,
+            **SELECTOR_ARGUMENTS,
+            "usage": {"type": "bool", "default": False},
+        }
+    )
     run(module, lambda: read(module))
 
 
@@ -103,9 +109,7 @@ def read(module: WarrenModule) -> dict[str, Any]:
     """Returns the requested services."""
 
     with module.client() as client:
-        views = find(
-            module, client.get_service, client.list_services, lambda view: view.service.spec
-        )
+        views = objects.find(module, client, "service")
         services = current_of_all(client, views)
         if module.params["usage"]:
             for each in services:

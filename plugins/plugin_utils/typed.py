@@ -38,6 +38,12 @@ def as_typed(arguments: dict[str, Any]) -> dict[str, Any]:
     return _typed(arguments, cache(_lines), TEXT, wants_text=False)
 
 
+def file_of(value: Any) -> Path | None:
+    """Returns the file that a YAML value comes from, if that is known."""
+    origin = Origin.get_tag(value) if Origin is not None else None
+    return Path(origin.path) if origin is not None and origin.path else None
+
+
 def _typed(
     value: Any,
     lines: Callable[[str], tuple[str, ...]],

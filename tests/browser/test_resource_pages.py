@@ -136,7 +136,7 @@ async def test_a_page_follows_its_object_until_it_is_removed(opened: Tab, site: 
     await expect(main).to_contain_text("second words")
     await change(site, "DELETE", "/configs/brief", None)
 
-    await expect(main).to_contain_text("Not found: there is no config brief.")
+    await expect(main).to_contain_text("Not found: config brief not found.")
     await expect(main).not_to_contain_text("second words")
 
 

@@ -68,7 +68,7 @@ def test_nothing_is_changed_if_one_object_is_refused(call: Call, manager: InMemo
         task("warren_apply", wrong), task("warren_apply", roles), task("warren_apply", {})
     ).results
 
-    assert refused["msg"] == "data.node: there is no node nowhere"
+    assert refused["msg"] == "data.node: node nowhere not found"
     assert of_roles["msg"].startswith("m1.roles: cannot be set in a declaration; use warren_node")
     assert empty["msg"] == "services: is empty: specify at least one manifest"
     state = manager.state

@@ -36,4 +36,4 @@ def test_a_certificate_is_renewed_if_it_is_old(call: Call, manager: InMemoryMana
     assert (young["changed"], young["certificates"]) == (False, [])
     assert (checked["changed"], checked["certificates"][0]["state"]) == (True, "issued")
     assert (renewed["changed"], renewed["certificates"][0]["state"]) == (True, "wanted")
-    assert unknown["msg"] == "there is no certificate for a.example"
+    assert unknown["msg"] == "certificate for a.example not found"

@@ -57,7 +57,7 @@ def test_lines_are_filtered_by_time_and_count(call: Call) -> None:
         ({}, "services", "services: specify at least one service or task"),
         ({"services": ["web"], "tail": -1}, "tail", "tail: must not be negative"),
         ({"services": ["web"], "since": "noon"}, "since", "since: 'noon' is neither a duration"),
-        ({"services": ["none"]}, "", "there is no service none"),
+        ({"services": ["none"]}, "", "service none not found"),
         ({"tasks": ["none.1"]}, "", "no service or task named none.1"),
     ],
 )

@@ -43,7 +43,7 @@ def test_lookups_answer_in_a_play_over_the_nodes(
         "hosts": ["m1", "m2", "m3"],
     }
     assert read["services"][0]["service"]["name"] == "web"  # The same process queried the name.
-    assert "there is no config none" in missing["msg"]
+    assert "config none not found" in missing["msg"]
 
 
 def test_variables_say_which_cluster_a_lookup_asks(play: Play) -> None:

@@ -295,7 +295,7 @@ def test_a_missing_service_or_rollout_is_reported(call: Call, manager: InMemoryM
     ).results
 
     assert [each.get("msg") for each in results[:2]] == [
-        "there is no service nope",
+        "service nope not found",
         "web has no rollout",
     ]
     assert (results[2]["exists"], results[2]["rollouts"]) == (False, [])

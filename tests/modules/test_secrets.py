@@ -113,7 +113,7 @@ def test_bad_input_is_one_clear_line(call: Call, manager: InMemoryManager) -> No
         "db.value: is required",
         "db.value_base64: is not valid base64",
         "/nowhere/x: cannot read: No such file or directory",
-        "web.secrets[0].name: there is no secret db",
+        "web.secrets[0].name: secret db not found",
         "parameters are mutually exclusive: content|content_base64|src",
     ]
     assert manager.state.secrets == {}

@@ -257,7 +257,7 @@ def test_a_service_is_pulled_with_a_secret(play: Play, manager: InMemoryManager)
     )
 
     results = played.results
-    assert results[0]["msg"] == "web.registry_secret: there is no secret registry"
+    assert results[0]["msg"] == "web.registry_secret: secret registry not found"
     assert [each["changed"] for each in results[1:5]] == [True, True, False, True], played.output
     assert "registry_secret: registry" in results[2]["diff"]["after"]
     assert results[5]["msg"].startswith("registry.value: is not valid JSON: ")

@@ -39,7 +39,7 @@ def test_a_refused_move_changes_no_other_setting(call: Call, manager: InMemoryMa
         task("warren_volume", {"name": "data", "node": "M2", "move": True, "shared": True})
     )
 
-    assert played.result["msg"] == "node: there is no node M2 (did you mean m2?)"
+    assert played.result["msg"] == "node: node M2 not found (did you mean m2?)"
     assert not manager.state.volumes["data"].spec.shared
 
 

@@ -314,4 +314,4 @@ def test_what_cannot_be_held_is_refused(call: Call, manager: InMemoryManager, pg
     assert no_command["msg"] == "before: is required with quiesce exec, unless after is set"
     assert no_exec["msg"] == "before: is only valid with quiesce exec"
     assert driver["msg"].startswith("volume uploads uses driver nfs: only volumes of driver local")
-    assert nothing["msg"] == "there is no volume nothing"
+    assert nothing["msg"] == "volume nothing not found"

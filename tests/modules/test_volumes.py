@@ -84,7 +84,7 @@ def test_invalid_options_are_reported(call: Call) -> None:
 
     assert [each["msg"] for each in played.results] == [
         "data.options.server: is required by driver nfs",
-        "pg.mounts[0].source: there is no volume none",
+        "pg.mounts[0].source: volume none not found",
     ]
 
 
@@ -98,7 +98,7 @@ def test_the_example_of_a_database_has_its_volume(
         client.apply_volume(VolumeSpec(name="pg-data", uid=999, mode="0700"), ("uid", "mode"))
     deployed = playbook("deploy-service.yml", *example)
 
-    assert "pg.mounts[0].source: there is no volume pg-data" in without.output
+    assert "pg.mounts[0].source: volume pg-data not found" in without.output
     assert deployed.code == 0, deployed.output
     volume, (running,) = manager.state.volumes["pg-data"], manager.state.tasks_of("pg")
     assert volume.node_id == running.node_id != ""

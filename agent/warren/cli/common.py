@@ -8,7 +8,8 @@ import argparse
 import json
 import shlex
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
@@ -29,8 +30,12 @@ Subparsers = Any
 
 
 def add_group(subparsers: Subparsers, name: str, summary: str) -> Subparsers:
-    """Adds a command group, such as `service`, and returns its subparsers."""
-    noun = subparsers.add_parser(name, help=summary, description=summary)
+    """Adds a command group, such as `service`, and returns its subparsers.
+
+    Further words in `name` are aliases, as they are for `add_command`.
+    """
+    name, *aliases = name.split()
+    noun = subparsers.add_parser(name, aliases=aliases, help=summary, description=summary)
     return noun.add_subparsers(metavar="COMMAND", required=True)
 
 
@@ -38,7 +43,10 @@ def add_command(
     commands: Subparsers, common: argparse.ArgumentParser, name: str, summary: str, run: Command
 ) -> Parser:
     """Adds a command that accepts the global options."""
-    parser: Parser = commands.add_parser(name, help=summary, description=summary, parents=[common])
+    name, *aliases = name.split()
+    parser: Parser = commands.add_parser(
+        name, aliases=aliases, help=summary, description=summary, parents=[common]
+    )
     parser.set_defaults(run=run)
     return parser
 
@@ -76,9 +84,14 @@ def add_dry_run_option(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def print_plan(result: str, plan: Sequence[str]) -> None:
-    """Prints the result of a dry run, followed by the indented lines of its plan."""
-    print(result, *(f"  {line}" for line in plan), sep="\n")
+def plan_lines(result: str, plan: Sequence[str]) -> list[str]:
+    """Returns the result of a dry run, followed by the indented lines of its plan."""
+    return [result, *(f"  {line}" for line in plan)]
+
+
+def dry_run_mark(options: Options) -> str:
+    """Returns the end of a line that reports a change."""
+    return " (dry run)" if options.dry_run else ""
 
 
 def client(options: Options) -> "Client":
@@ -97,6 +110,39 @@ def show(options: Options, data: Any, headers: Sequence[str], rows: Sequence[Seq
     return 0
 
 
+def show_result(options: Options, data: Any, *lines: str) -> int:
+    """Prints the result of a change: the lines as text, or the data with `-o json` or `-o yaml`."""
+    print_text(options, *lines)
+    return 0 if options.output == "table" else show_data(options, data)
+
+
+@contextmanager
+def results(options: Options) -> Iterator[Callable[..., None]]:
+    """Provides a function like `show_result` for a command that changes several objects.
+
+    Lines appear at once. The data is printed as one list, also if a later change fails.
+    """
+    found: list[Any] = []
+
+    def report(data: Any, *lines: str) -> None:
+        found.append(data)
+        print_text(options, *lines)
+
+    try:
+        yield report
+    except BaseException:
+        if found:
+            show_result(options, found)
+        raise
+    show_result(options, found)
+
+
+def print_text(options: Options, *lines: str) -> None:
+    """Prints lines at once, unless the output is data."""
+    if lines and options.output == "table":
+        print(*lines, sep="\n", flush=True)
+
+
 def show_data(options: Options, data: Any) -> int:
     """Prints data as JSON with `-o json`, and as YAML otherwise."""
     if options.output == "json":
@@ -113,7 +159,7 @@ def print_yaml(data: Any, dumper: "type[yaml.SafeDumper]") -> None:
     import yaml
 
     text = yaml.dump(data, Dumper=dumper, sort_keys=False, allow_unicode=True)
-    if terminal.escaped(text) != text:
+    if terminal.escaped(text) != text or not terminal.can_encode(text):
         # Escapes only count in double quotes, which PyYAML uses when it has to write ASCII.
         text = yaml.dump(data, Dumper=dumper, sort_keys=False, allow_unicode=False)
     print(text, end="")

@@ -12,6 +12,7 @@ from warren.model import builds, manifest
 from warren.model.admission import ADMISSION_PREFIX, AdmissionPolicyApplied
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.imports import ImportApplied
+from warren.model.kinds import Kind
 from warren.model.route_views import RouteApplied
 from warren.model.services import ServiceSpec
 from warren.model.views import Change, ConfigApplied, SecretApplied, ServiceApplied, ServiceView
@@ -51,6 +52,8 @@ def deploy(options: Options, client: "Client", specs: Specs) -> int:
     """
     from warren.client.dry_run import dry_runs
 
+    if options.dry_run:
+        return dry_run(options, *dry_runs(client.apply_service, specs))
     if len(specs) > 1:
         dry_runs(client.apply_service, specs)
     return wait_and_report(
@@ -61,11 +64,6 @@ def deploy(options: Options, client: "Client", specs: Specs) -> int:
 def result_status(response: Any) -> str:
     """Returns `created`, `changed` or `unchanged` for an applied object."""
     return "created" if response.before is None else "changed" if response.changed else "unchanged"
-
-
-def route_line(applied: RouteApplied) -> str:
-    """Formats the result of applying a route."""
-    return f"{applied.after.name}: {result_status(applied)}"
 
 
 def wait_and_report(options: Options, client: "Client", applied: Sequence[ServiceApplied]) -> int:
@@ -153,12 +151,13 @@ def _print_warnings(warnings: Sequence[str]) -> None:
         common.print_stderr(warning)
 
 
-def dry_run(options: Options, response: ServiceApplied) -> int:
-    """Prints the plan that the cluster computed for a service."""
+def dry_run(options: Options, *responses: ServiceApplied) -> int:
+    """Prints the plans that the cluster computed for services."""
     if options.output != "table":
-        return common.show_data(options, [plan_data(response)])
-    print("\n".join(plan_lines(response)))
-    _print_warnings(response.warnings)
+        return common.show_data(options, list(map(plan_data, responses)))
+    for each in responses:
+        print("\n".join(plan_lines(each)))
+        _print_warnings(each.warnings)
     return 0
 
 
@@ -186,6 +185,13 @@ def change_data(response: Any) -> dict[str, Any]:
 def notes_data(response: ImportApplied | AdmissionPolicyApplied) -> dict[str, Any]:
     """Returns the plan and the warnings for an import or an admission policy as plain data."""
     return {"plan": list(response.plan), "warnings": list(response.warnings)}
+
+
+def result_lines(options: Options, kind: Kind, name: str, response: Any) -> list[str]:
+    """Formats the result of applying an object, or its plan in a dry run."""
+    if options.dry_run:
+        return object_lines(f"{kind.name} {name}", response)
+    return [f"{name}: {result_status(response)}"]
 
 
 def object_lines(what: str, response: Any) -> list[str]:

@@ -11,8 +11,6 @@ _SYNONYMS = {
     "delete": "rm",
     "remove": "rm",
     "list": "ls",
-    "ls": "list",
-    "inspect": "show",
     "get": "inspect",
     "describe": "inspect",
     "show": "inspect",

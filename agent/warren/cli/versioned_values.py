@@ -1,29 +1,108 @@
-"""The options, input and output that the `secret` and `config` commands share."""
+"""The commands that secrets and configs share."""
 
 import argparse
 import sys
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
+from functools import partial
 from getpass import getpass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from warren.cli import common
+from warren import reports
+from warren.cli import common, deploy, resources
 from warren.cli.common import Options
 from warren.cli.options import wait_options
+from warren.cli.output import listing
 from warren.cli.output.progress import ProgressLine
-from warren.model.errors import AlreadyExists, InvalidInput, NotFound
+from warren.model import kinds
+from warren.model.errors import InvalidInput
+from warren.model.kinds import Kind
+from warren.model.manifest import parse
 from warren.model.secrets import FileImportState
 
 if TYPE_CHECKING:
     from warren.client import Client
-    from warren.client.readiness.imported_files import A
     from warren.model.views import ConfigView, RolloutView, SecretView
 
 HEADERS = ("NAME", "VERSION", "VERSIONS", "UPDATED", "SERVICES")
 
 
-def add_value_options(parser: argparse.ArgumentParser, *, creates: bool = False) -> None:
+def register(group: resources.Group, *, update: str = "update") -> None:
+    """Registers every command of secrets or configs but those that only one of them has."""
+    kind, noun = group.kind, group.kind.noun
+    group.add_ls(partial(_show, kind))
+    group.add_inspect(about=", without their values" if kind is kinds.SECRET else "")
+    parser = group.add("create", f"create a {noun}", partial(_write, kind))
+    parser.set_defaults(verb="create")
+    _add_value_options(parser, creates=True)
+    parser = group.add(
+        update, f"set a new value for a {noun} and roll it out", partial(_write, kind)
+    )
+    parser.set_defaults(verb="update")
+    _add_value_options(parser)
+    summary = f"export a {noun} to peer clusters, or import it from one"
+    parser = group.add("share", summary, partial(_share, kind))
+    parser.set_defaults(verb="update")
+    _add_share_options(parser)
+    group.add_rm(about=" that no service uses")
+
+
+def _write(kind: Kind, options: Options) -> int:
+    """Stores a version, and waits for the rollouts of the services that use it."""
+    name = options.name
+    spec, fields = parse(kind.spec, _manifest(options, name), kind.field)
+    with common.client(options) as client:
+        version = resources.expected_version(options, client, kind, name)
+        prompt = (
+            f"{'new ' if version else ''}{'value' if kind is kinds.SECRET else 'content'} of {name}"
+        )
+        value = None if spec.from_ else _read_value(options, prompt)
+        return _apply(kind, options, client, spec, fields, value, expected_version=version)
+
+
+def _share(kind: Kind, options: Options) -> int:
+    """Changes the peers that may import the object, or the peer that it is imported from."""
+    given = _sharing(options, options.name)
+    if len(given) == 1:
+        raise InvalidInput("nothing to change: use --export-to, --from-peer or --delay")
+    spec, fields = parse(kind.spec, given, kind.field)
+    with common.client(options) as client:
+        version = resources.expected_version(options, client, kind, options.name)
+        return _apply(kind, options, client, spec, fields, expected_version=version)
+
+
+def _apply(
+    kind: Kind, options: Options, client: "Client", *request: Any, expected_version: int
+) -> int:
+    """Applies the request, and reports once an imported file or the rollouts have arrived."""
+    from warren.client import objects
+    from warren.client.readiness import imported_files
+
+    apply = getattr(client, f"apply_{kind.field}")
+    applied = apply(*request, expected_version=expected_version, dry_run=options.dry_run)
+    if not options.dry_run and not options.detach:
+        get = partial(objects.get, client, kind)
+        applied = imported_files.wait_first_version(applied, get, options.wait_timeout)
+    for warning in applied.warnings:  # Before the wait, which may fail.
+        common.print_stderr(warning)
+    last = _wait_for_rollouts(options, client, applied.rollouts)
+    data = {"name": options.name, **deploy.change_data(applied), "warnings": list(applied.warnings)}
+    data |= {"version": applied.number, "rollouts": dict(applied.rollouts)}
+    return common.show_result(options, data, _summary(options.name, applied, options, last))
+
+
+def _show(kind: Kind, options: Options, views: "Sequence[SecretView | ConfigView]") -> int:
+    """Prints a list. The column PEERS appears only if it is needed."""
+    data = [{k: v for k, v in reports.of_kind(kind)(view).items() if k != "data"} for view in views]
+    peers = [_peers(view) for view in views]
+    if not any(peers):
+        return listing.show(options, data, HEADERS, _rows(views))
+    rows = [(*row, text) for row, text in zip(_rows(views), peers, strict=True)]
+    return listing.show(options, data, (*HEADERS, "PEERS"), rows)
+
+
+def _add_value_options(parser: argparse.ArgumentParser, *, creates: bool = False) -> None:
     """Adds the options of commands that set a value and wait for the resulting rollouts."""
     source = parser.add_mutually_exclusive_group()
     source.add_argument(
@@ -53,7 +132,7 @@ def add_value_options(parser: argparse.ArgumentParser, *, creates: bool = False)
     _add_dry_run_and_wait(parser)
 
 
-def add_share_options(parser: argparse.ArgumentParser) -> None:
+def _add_share_options(parser: argparse.ArgumentParser) -> None:
     """Adds the options of the `share` commands."""
     parser.add_argument(
         "--from-peer",
@@ -81,7 +160,7 @@ def _add_dry_run_and_wait(parser: argparse.ArgumentParser) -> None:
     wait_options.add_wait_options(parser)
 
 
-def read_value(options: Options, noun: str) -> bytes:
+def _read_value(options: Options, noun: str) -> bytes:
     """Reads the value as raw bytes. A trailing newline is kept, unless it was typed at a prompt."""
     if options.from_literal is not None:
         return str(options.from_literal).encode()
@@ -97,27 +176,7 @@ def read_value(options: Options, noun: str) -> bytes:
     return sys.stdin.buffer.read()
 
 
-def require_new(what: str, get: Callable[[], object], instead: str) -> None:
-    """Raises AlreadyExists, with `instead` as a hint, if `get` finds the object.
-
-    `what` is the object's kind and name, such as `secret db`.
-    """
-    try:
-        get()
-    except NotFound:
-        return
-    raise AlreadyExists(f"{what} already exists; {instead}")
-
-
-def remove(noun: str, names: Iterable[str], delete: Callable[[str], bool]) -> None:
-    """Removes objects in order, and stops at the first that does not exist or is in use."""
-    for name in names:
-        if not delete(name):
-            raise NotFound(f"{noun} {name} not found")
-        print(f"{name}: removed")
-
-
-def manifest(options: Options, name: str) -> dict[str, Any]:
+def _manifest(options: Options, name: str) -> dict[str, Any]:
     """Returns the manifest for the options, without the value."""
     given: dict[str, Any] = _sharing(options, name) if "from_peer" in options else {"name": name}
     if options.label:
@@ -127,42 +186,10 @@ def manifest(options: Options, name: str) -> dict[str, Any]:
     return given
 
 
-def share_manifest(options: Options, name: str) -> dict[str, Any]:
-    """Returns the manifest for the options of a `share` command."""
-    given = _sharing(options, name)
-    if len(given) == 1:
-        raise InvalidInput("nothing to change: use --export-to, --from-peer or --delay")
-    return given
-
-
 def _sharing(options: Options, name: str) -> dict[str, Any]:
     peers = common.split_names(options.export_to)
     given = {"name": name, "export_to": peers, "from": options.from_peer, "delay": options.delay}
     return {key: value for key, value in given.items() if value is not None}
-
-
-def report(options: Options, applied: "A", get: "Callable[[str], SecretView | ConfigView]") -> int:
-    """Prints the result and its warnings, once an imported file's first version has arrived."""
-    from warren.client.readiness import imported_files
-
-    if not options.dry_run and not options.detach:
-        applied = imported_files.wait_first_version(applied, get, options.wait_timeout)
-    for warning in applied.warnings:
-        common.print_stderr(warning)
-    print(summary(applied.after.name, applied, options, {}))
-    return 0
-
-
-def table(
-    views: "Sequence[SecretView | ConfigView]",
-) -> tuple[tuple[str, ...], list[tuple[str, ...]]]:
-    """Returns the headers and rows of a list. The column PEERS appears only if it is needed."""
-    peers = [_peers(view) for view in views]
-    if not any(peers):
-        return HEADERS, _rows(views)
-    return (*HEADERS, "PEERS"), [
-        (*row, text) for row, text in zip(_rows(views), peers, strict=True)
-    ]
 
 
 def _peers(view: "SecretView | ConfigView") -> str:
@@ -185,7 +212,7 @@ def _rows(views: "Iterable[SecretView | ConfigView]") -> list[tuple[str, ...]]:
     ]
 
 
-def wait_for_rollouts(
+def _wait_for_rollouts(
     options: Options, client: "Client", rollouts: Mapping[str, str]
 ) -> "Mapping[str, RolloutView]":
     """Waits for the services that get the new version, except with `--detach` or `--dry-run`."""
@@ -203,8 +230,8 @@ def wait_for_rollouts(
             raise waits.explained(client, error) from None
 
 
-def summary(name: str, applied: Any, options: Options, last: "Mapping[str, RolloutView]") -> str:
-    """Formats the result of an apply call or dry run, and of `wait_for_rollouts`, as one line."""
+def _summary(name: str, applied: Any, options: Options, last: "Mapping[str, RolloutView]") -> str:
+    """Formats the result of an apply call or dry run, and of `_wait_for_rollouts`, as one line."""
     from warren.client import rollouts
 
     version = f"version {applied.number}" if applied.number else "no version yet"

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 from warren.images import building, contents, contexts, tools
 from warren.images.sources import scratch_directory
 from warren.model import builds, containers, image_names
+from warren.model.architectures import normalized
 from warren.model.builds import DeclaredBuild
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, Unsupported
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _UNBUILT_TEXT = "(to be built)"
-_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "armv7l": "arm", "i686": "386"}
 _ALSO_RUNS = {"amd64": "386", "arm64": "arm"}
 
 
@@ -227,7 +227,7 @@ def _locate(
 ) -> dict[str, _Image]:
     nodes = (view.node for view in client.list_nodes() if NodeRole.WORKER in view.node.spec.roles)
     reported = {node.description.architecture for node in nodes} - {""}
-    cluster = {_ARCHITECTURES.get(each, each) for each in reported}
+    cluster = set(map(normalized, reported))
     found: dict[str, _Image] = {}
     for build in wanted:
         name = pushed_name(build.image)

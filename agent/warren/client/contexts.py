@@ -103,6 +103,11 @@ def to_text(context: Context) -> str:
     return text
 
 
+def exists(name: str) -> bool:
+    """Returns whether there is a context or a pending key of this name."""
+    return path_of(name).exists() or _pending_key(name).exists()
+
+
 def remove(name: str) -> bool:
     """Removes a context and its pending key. Returns False if neither existed."""
     found = False

@@ -43,7 +43,7 @@ class Kind:
     """One kind of object."""
 
     name: str
-    spec: type
+    spec: type[Any]
     view: type
     """The result of the Get method."""
     spec_in_view: str = "spec"

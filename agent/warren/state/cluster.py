@@ -105,7 +105,7 @@ class ClusterState(Cached):
         service = self.services.get(name)
         if service is None:
             hint = ", only an import (see warren import ls)" if name in self.imports else ""
-            raise NotFound(f"there is no service {name}{hint}")
+            raise NotFound(f"service {name} not found{hint}")
         return service
 
     def tasks_of(self, service: str) -> tuple[Task, ...]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule
 
@@ -26,17 +27,12 @@ def applied_result(module: WarrenModule, header: str, applied: Any) -> dict[str,
     return {
         "changed": applied.changed,
         "changes": change_reports.changes(applied.changes),
-        "diff": _diff(header, before, after),
+        "diff": objects.diff(header, (before, after)),
     }
 
 
 def removed_result(header: str, name: str, *, changed: bool, note: str = "") -> dict[str, Any]:
     """Returns the result for a removal. `note` is shown with the diff."""
-    diff = _diff(header, f"name: {name}\n" if changed else "", "")
-    if changed and note:
-        diff["prepared"] = f"{header}: {note}\n"
+    plan = [f"{header}: {note}"] if changed and note else []
+    diff = objects.diff(header, (f"name: {name}\n" if changed else "", ""), plan)
     return {"changed": changed, "changes": [], "diff": diff}
-
-
-def _diff(header: str, before: str, after: str) -> dict[str, str]:
-    return {"before_header": header, "after_header": header, "before": before, "after": after}

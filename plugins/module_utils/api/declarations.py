@@ -5,13 +5,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import fields, replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
 from ansible_collections.warren.core.plugins.module_utils.api import (
     imported_services,
+    objects,
     routes,
     services,
 )
@@ -24,6 +25,7 @@ try:
     from warren.client.readiness import imported_files
     from warren.model import declarations, manifest_text, update_overrides
     from warren.model.errors import InvalidInput
+    from warren.model.manifest import unknown_key
     from warren.model.provenance import ObjectKind
     from warren.reports import change_reports
 except ImportError as error:
@@ -40,31 +42,6 @@ if TYPE_CHECKING:
     from warren.client.declarations import Outcome
     from warren.model.declarations import Declaration, Ownership, PrunedObject
 
-SECTIONS = (
-    "services",
-    "routes",
-    "imports",
-    "secrets",
-    "configs",
-    "volumes",
-    "certificates",
-    "registries",
-    "admission_policies",
-    "custom_resource_definitions",
-    "custom_resources",
-    "nodes",
-    "cluster",
-)
-"""The module options that contain manifests."""
-OWNERSHIP = (
-    "owner",
-    "prune",
-    "prune_volumes",
-    "allow_empty",
-    "take_over",
-    "prune_keys",
-    "forget_keys",
-)
 _SECRET_KEYS = ("value", "value_base64", "password", "key")
 
 
@@ -77,17 +54,20 @@ def read(module: WarrenModule, projects: Sequence[Any] = ()) -> tuple[Declaratio
     found: dict[str, list[Any]] = {}
     if params["src"]:
         found = declaration_files.sections_of(params["src"], allow_empty=params["allow_empty"])
-    for section in SECTIONS:
-        given = params[section]
+    sections = params["sections"]
+    for key in sections.keys() - set(declarations.SECTIONS):
+        raise unknown_key(str(key), declarations.SECTIONS, ("sections",))
+    for section in declarations.SECTIONS:
+        given = params.get(section)
         if section == "services" and isinstance(given, str):
             given = manifest_text.manifests_in(given.encode(), section)
-        manifests = manifest_text.manifests_of(given, section)
-        found.setdefault(section, []).extend(manifests)
+        for each in (given, sections.get(section)):
+            found.setdefault(section, []).extend(manifest_text.manifests_of(each, section))
     for project in projects:
         for section, manifests in project.sections_with_defaults.items():
             found[section].extend(manifests)
     mask_secrets(module, found)
-    ownership = {name: params[name] for name in OWNERSHIP if params[name]}
+    ownership = {f.name: params[f.name] for f in fields(declarations.Ownership) if params[f.name]}
     for project in projects:
         ownership.setdefault("owner", project.name)
     if not any(found.values()) and not params["allow_empty"]:
@@ -220,11 +200,11 @@ def _import_line(module: WarrenModule, result: dict[str, Any]) -> str:
 def _service_line(module: WarrenModule, result: dict[str, Any]) -> str:
     """Returns a human-readable summary of the change to a service."""
     service = result["service"]
-    fields = ", ".join(dict.fromkeys(change["path"] for change in result["changes"]))
+    paths = ", ".join(dict.fromkeys(change["path"] for change in result["changes"]))
     if module.check_mode:
         exists = "version" in service
-        fields = fields or "new value of a secret or config"
-        verb = f"would change ({fields})" if exists else "would be created"
+        paths = paths or "new value of a secret or config"
+        verb = f"would change ({paths})" if exists else "would be created"
         return f"{service['name']}: {verb if result['changed'] else 'would not change'}"
     return services.summary_line(result)
 
@@ -264,20 +244,12 @@ def _diff(each: Outcome) -> dict[str, str]:
 
 
 def _removal(module: WarrenModule, each: PrunedObject) -> dict[str, str]:
-    what = str(each.key)
-    before = f"name: {each.key.name}\n"
-    diff = {"before_header": what, "after_header": what, "before": before, "after": ""}
     lines = [_pruned_line(module, each)] if each.removing else each.plan
-    return {**diff, "prepared": "".join(f"{line}\n" for line in lines)} if lines else diff
+    return objects.diff(str(each.key), (f"name: {each.key.name}\n", ""), lines)
 
 
 def _adoption(what: str, before: str, after: str) -> dict[str, str]:
-    return {
-        "before_header": what,
-        "after_header": what,
-        "before": f"owner: {before}\n" if before else "",
-        "after": f"owner: {after}\n",
-    }
+    return objects.diff(what, (f"owner: {before}\n" if before else "", f"owner: {after}\n"))
 
 
 def mask_secrets(module: WarrenModule, found: Mapping[str, Sequence[Any]]) -> None:

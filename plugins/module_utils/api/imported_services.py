@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail
 
@@ -20,8 +21,6 @@ except ImportError as error:
     imports.failed(error)
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from warren.client import Client
     from warren.model.imports import ImportApplied, ImportView
 
@@ -43,22 +42,6 @@ def present(module: WarrenModule, client: Client, manifest: dict[str, Any]) -> d
     return result_of(module, applied, view)
 
 
-def absent(module: WarrenModule, client: Client) -> dict[str, Any]:
-    """Deletes the import if it exists."""
-    name = module.params["name"]
-    deleted = client.delete_import(
-        name, expected_version=module.params["expected_version"], dry_run=module.check_mode
-    )
-    before = f"name: {name}\n" if deleted.changed else ""
-    return {
-        "changed": deleted.changed,
-        "imported": {},
-        "changes": [],
-        "plan": list(deleted.plan),
-        "diff": _diff(name, (before, ""), deleted.plan),
-    }
-
-
 def result_of(module: WarrenModule, applied: ImportApplied, view: ImportView) -> dict[str, Any]:
     """Returns the result for an applied import, and reports its warnings."""
     for warning in import_reports.warnings(applied, view):
@@ -69,11 +52,5 @@ def result_of(module: WarrenModule, applied: ImportApplied, view: ImportView) ->
         "imported": import_reports.report(view),
         "changes": change_reports.changes(applied.changes),
         "plan": list(applied.plan),
-        "diff": _diff(applied.after.name, changed_lines(applied.changes), plan),
+        "diff": objects.diff(f"import {applied.after.name}", changed_lines(applied.changes), plan),
     }
-
-
-def _diff(name: str, sides: tuple[str, str], plan: Sequence[str]) -> dict[str, str]:
-    header = f"import {name}"
-    diff = {"before_header": header, "after_header": header, "before": sides[0], "after": sides[1]}
-    return {**diff, "prepared": "".join(f"{line}\n" for line in plan)} if plan else diff

@@ -7,6 +7,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.services import (
     changed_lines,
     wait_routes,
@@ -29,7 +30,7 @@ if TYPE_CHECKING:
 
 def present(module: WarrenModule, client: Client, manifest: dict[str, Any]) -> dict[str, Any]:
     """Creates or updates the route from its manifest."""
-    spec, fields = parse_route(manifest)
+    spec, fields = parse_route(manifest, partial=True)
     applied = client.apply_route(
         spec,
         fields,
@@ -37,16 +38,6 @@ def present(module: WarrenModule, client: Client, manifest: dict[str, Any]) -> d
         dry_run=module.check_mode,
     )
     return results_of(module, client, [applied])[0]
-
-
-def absent(module: WarrenModule, client: Client) -> dict[str, Any]:
-    """Deletes the route if it exists."""
-    name = module.params["name"]
-    changed = client.delete_route(
-        name, expected_version=module.params["expected_version"], dry_run=module.check_mode
-    )
-    before = f"name: {name}\n" if changed else ""
-    return {"changed": changed, "route": {}, "changes": [], "diff": _diff(name, before, "")}
 
 
 def results_of(
@@ -70,15 +61,9 @@ def _result(module: WarrenModule, client: Client, applied: RouteApplied) -> dict
     else:
         for warning in applied.warnings:
             module.warn(warning)
-    before, after = changed_lines(applied.changes)
     return {
         "changed": applied.changed,
         "route": {**found, **to_dict(applied.after)} if module.check_mode else found,
         "changes": change_reports.changes(applied.changes),
-        "diff": _diff(name, before, after),
+        "diff": objects.diff(f"route {name}", changed_lines(applied.changes)),
     }
-
-
-def _diff(name: str, before: str, after: str) -> dict[str, str]:
-    header = f"route {name}"
-    return {"before_header": header, "after_header": header, "before": before, "after": after}

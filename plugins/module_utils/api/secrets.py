@@ -10,6 +10,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines, logs
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail
 
@@ -117,17 +118,7 @@ def current_config(client: Client, name: str) -> dict[str, Any]:
 
 def absent(module: WarrenModule, noun: str) -> dict[str, Any]:
     """Deletes the secret or config if it exists."""
-    name = module.params["name"]
-    with module.client() as client:
-        delete = client.delete_secret if noun == "secret" else client.delete_config
-        changed = delete(
-            name,
-            expected_version=module.params["expected_version"],
-            dry_run=module.check_mode,
-        )
-    before = f"name: {name}\n" if changed else ""
-    diff = {**_headers(noun, name), "before": before, "after": ""}
-    return {"changed": changed, noun: {}, "changes": [], "rollouts": {}, "diff": diff}
+    return objects.absent(module, noun, rollouts={}, **{noun: {}})
 
 
 def _manifest(params: dict[str, Any]) -> dict[str, Any]:

@@ -21,7 +21,7 @@ from ansible_collections.warren.core.plugins.module_utils.api.selectors import s
 
 try:
     from warren.client import Client, connect
-    from warren.model.errors import InvalidInput, NotFound, WarrenError
+    from warren.model.errors import InvalidInput, WarrenError
     from warren.model.leases import LeaseClaim, parse_claim
     from warren.model.units import parse_duration
 except ImportError as error:
@@ -134,26 +134,6 @@ def sanitize(text: str) -> str:
 SELECTOR_ARGUMENTS: dict[str, Any] = {
     "label_selectors": {"type": "list", "elements": "str", "default": []},
 }
-INFO_ARGUMENTS: dict[str, Any] = {
-    "name": {"type": "str"},
-    "stale": {"type": "bool", "default": False},
-    **SELECTOR_ARGUMENTS,
-}
-
-
-def find(
-    module: WarrenModule,
-    get: Callable[..., Any],
-    list_all: Callable[..., Any],
-    spec_of: Callable[[Any], Any] = lambda view: view.spec,
-) -> Any:
-    """Returns the views that an info module selects with INFO_ARGUMENTS, by name and by labels."""
-    name, stale, matches = module.params["name"], module.params["stale"], label_matcher(module)
-    try:
-        views = (get(name, stale=stale),) if name else list_all(stale=stale)
-    except NotFound:
-        return ()
-    return tuple(view for view in views if matches(spec_of(view).labels))
 
 
 def label_matcher(module: WarrenModule) -> Callable[[Mapping[str, str]], bool]:

@@ -23,6 +23,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.warren.core.plugins.module_utils import architectures
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files, debian_archive
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 from ansible_collections.warren.core.plugins.module_utils.bundle.debian_archive import (
@@ -59,7 +60,7 @@ WHEEL_LIBRARIES = (
 """The libraries that a manylinux wheel may expect the system to have."""
 ETCD_PACKAGES = ("etcd-server", "etcd-client", "openssl")
 ETCD_PROGRAMS = ("bin/etcd", "bin/etcdctl", "bin/openssl")
-TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
+TRIPLETS = {each: f"{architectures.MACHINES[each]}-linux-gnu" for each in architectures.SUPPORTED}
 
 STANDARD_LIBRARY = f"/usr/lib/{PYTHON}/"
 UNUSED_MODULES = re.compile(

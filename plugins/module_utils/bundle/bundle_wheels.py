@@ -17,6 +17,7 @@ import tomllib
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.warren.core.plugins.module_utils import architectures
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_debs import run
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import (
     PORTABLE,
@@ -27,7 +28,6 @@ from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files im
 
 # Each supported release maps to its Python version and glibc minor version.
 RELEASES = {"bookworm": ("3.11", 36), "trixie": ("3.13", 41), PORTABLE: ("3.13", 41)}
-MACHINES = {"amd64": "x86_64", "arm64": "aarch64"}
 
 # This file in the agent's sources lists the packages that are pinned by hash. They are published
 # only as source distributions and are pure Python, so one wheel works for every release.
@@ -78,7 +78,7 @@ def download(agent: Path, release: str, architecture: str, work: Path, target: P
     argv += ["--find-links", str(work), "--implementation=cp", f"--python-version={python}"]
     for abi in (f"cp{python.replace('.', '')}", "abi3", "none"):
         argv.append(f"--abi={abi}")
-    for platform in platforms(MACHINES[architecture], glibc):
+    for platform in platforms(architectures.MACHINES[architecture], glibc):
         argv.append(f"--platform={platform}")
     try:
         run([*argv, *packages])

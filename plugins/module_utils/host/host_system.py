@@ -18,10 +18,10 @@ from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.warren.core.plugins.module_utils import architectures
 from ansible_collections.warren.core.plugins.module_utils.host import host_files, runtimes
 from ansible_collections.warren.core.plugins.module_utils.host.programs import output
 
-ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 LINUX_MIN = (5, 10)
 SYSTEMD_MIN = 247
 AGENT_PYTHON_MIN = (3, 11)
@@ -61,7 +61,7 @@ def describe(root: Path = Path("/")) -> dict[str, Any]:
         "version": release.get("VERSION_ID", ""),
         "release": release.get("VERSION_CODENAME", ""),
         "name": release.get("PRETTY_NAME") or platform.system(),
-        "architecture": ARCHITECTURES.get(platform.machine(), platform.machine()),
+        "architecture": architectures.normalized(platform.machine()),
         "kernel": platform.release(),
         "systemd": int(systemd[1]) if systemd else 0,
         "python": platform.python_version(),
@@ -97,7 +97,7 @@ def problems(
     found = []
     if os.geteuid() != 0:
         found.append("the module is not running as root: set ansible_become: true")
-    if host["architecture"] not in ARCHITECTURES.values():
+    if host["architecture"] not in architectures.SUPPORTED:
         found.append(
             f"architecture {host['architecture']} is not supported: install a 64-bit system for "
             "amd64 or arm64"
@@ -138,7 +138,7 @@ def version_problems(host: Mapping[str, Any], root: Path = Path("/")) -> list[st
             f"the host has systemd {host['systemd']}, but Warren requires {SYSTEMD_MIN} or later: "
             "upgrade the operating system"
         )
-    if host["architecture"] in ARCHITECTURES.values() and _is_32_bit(root / "bin/sh"):
+    if host["architecture"] in architectures.SUPPORTED and _is_32_bit(root / "bin/sh"):
         found.append(
             "the host has a 64-bit kernel, but its programs are 32-bit: install the 64-bit edition "
             "of the operating system"

@@ -120,7 +120,7 @@ class Dnf(PackageManager):
         return "Reboot is required" in self._attempt("dnf", "needs-restarting", "-r")[1]
 
 
-BY_NAME = {"apt": Apt, "dnf": Dnf}
+BY_NAME: dict[str, type[PackageManager]] = {"apt": Apt, "dnf": Dnf}
 
 
 def has_new_kernel(running: str, root: Path = Path("/")) -> bool:

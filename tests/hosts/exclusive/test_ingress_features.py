@@ -104,7 +104,7 @@ def test_the_options_work_on_hosts(addresses, playbook, tls_server, cleanup, tmp
     played = playbook(str(play))
 
     assert played.returncode == 0, played.stdout
-    assert "there is no service nobody" in " ".join((played.stdout + played.stderr).split())
+    assert "service nobody not found" in " ".join((played.stdout + played.stderr).split())
     partner = ("--cert", str(tmp_path / "partner.pem"), "--key", str(tmp_path / "partner.key"))
     chunked = ("--no-fail", "--header", "Transfer-Encoding: chunked", "--data", "x" * 11)
     for address in (addresses[node] for node in NODES):

@@ -33,7 +33,7 @@ URL = f"http://{API}:8080/"
 REQUEST_ON_A_SESSION = """
 import asyncio, json, pathlib, sys
 from warren.api import channels, warren_pb2, warren_pb2_grpc
-from warren.worker.session import certificates
+from warren.worker import certificates
 
 async def main(leader, *messages):
     credentials = certificates.files(pathlib.Path("/var/lib/warren")).channel_credentials()

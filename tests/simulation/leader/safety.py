@@ -18,8 +18,9 @@ from warren.model.nodes import Availability, NodeState
 from warren.model.rollouts import RolloutPhase, RolloutState, UpdateOrder, UpdatePolicy
 from warren.model.services import Service, template_of
 from warren.model.tasks import DesiredState, Task, TaskState, TaskStatus
-from warren.state import invariants, mounts
+from warren.state import mounts
 from warren.state.cluster import ClusterState
+from warren.testing import invariants
 
 SHARE_EXACT_TO = 0.01
 """The tolerance of a traffic share, in percent."""

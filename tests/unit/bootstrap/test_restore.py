@@ -19,7 +19,7 @@ from warren.model.services import Secret
 from warren.model.tasks import TaskState
 from warren.model.views import BackupHead
 from warren.pki import certificates
-from warren.state import invariants, versions
+from warren.state import versions
 from warren.state.cluster import ClusterState
 from warren.store import backup, encryption, locking, passphrases
 from warren.store.idempotency import IdempotentStateMachine, UnsupportedVersion
@@ -29,6 +29,7 @@ from warren.store.raft import inspection
 from warren.store.raft.disks import RealDisk
 from warren.store.raft.journal import JournalIdentity
 from warren.store.raft.snapshot_files import SnapshotFiles
+from warren.testing import invariants
 from warren.testing.builders import (
     NOON,
     a_config,

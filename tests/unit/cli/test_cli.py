@@ -225,7 +225,7 @@ def test_nothing_is_scaled_if_one_service_is_unknown(warren: Run, manager: InMem
 
     ran = warren("service", "scale", "web=3", "api=2")
 
-    assert ran == CliResult(1, "", "warren: there is no service api\n")
+    assert ran == CliResult(1, "", "warren: service api not found\n")
     assert manager.state.services["web"].spec.replicas == 2
 
 
@@ -257,7 +257,7 @@ def test_services_are_removed(warren: Run, manager: InMemoryManager) -> None:
     manager.put(WEB)
 
     assert warren("service", "rm", "web") == CliResult(0, "web\n", "")
-    assert warren("service", "rm", "web") == CliResult(1, "", "warren: there is no service web\n")
+    assert warren("service", "rm", "web") == CliResult(1, "", "warren: service web not found\n")
 
 
 def test_a_password_is_never_printed(warren: Run, manager: InMemoryManager) -> None:

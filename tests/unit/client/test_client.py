@@ -79,7 +79,7 @@ def test_a_dry_run_changes_nothing(client: Client) -> None:
 
 
 def test_an_error_arrives_as_it_was_raised(client: Client) -> None:
-    with pytest.raises(NotFound, match=r"^there is no service web$"):
+    with pytest.raises(NotFound, match=r"^service web not found$"):
         client.get_service("web")
 
 

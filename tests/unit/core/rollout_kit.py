@@ -12,9 +12,9 @@ from warren.model.rollouts import Rollout
 from warren.model.services import Service
 from warren.model.tasks import DesiredState, Task, TaskState
 from warren.state import commands as c
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
+from warren.testing import invariants
 from warren.testing.builders import a_node, a_state, at, counting_ids
 
 NODES = tuple(a_node(f"w{number}") for number in (1, 2, 3))

@@ -9,10 +9,10 @@ from hypothesis import strategies as st
 from warren.core.reconcile import Decision, Reconciliation, reconcile
 from warren.model.nodes import NodeState
 from warren.model.tasks import TaskState
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import AssignTask, Batch, CreateTask, SetServiceVip, SetTaskStatus
+from warren.testing import invariants
 from warren.testing.builders import a_node, a_service, a_state, a_task, at, counting_ids
 
 from tests.unit.strategies import states

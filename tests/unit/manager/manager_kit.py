@@ -134,7 +134,8 @@ async def running_manager(
     """Starts a new single-manager cluster. The API and join ports default to free ones. The gateway
     is off unless it is given a port.
     """
-    with tempfile.TemporaryDirectory() as name:
+    # Canceling a loop does not stop its thread, which may still write node.json.
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as name:
         directory = Path(name)
         config = Config(
             state_dir=directory / "state",

@@ -94,7 +94,7 @@ async def test_an_error_reaches_the_caller_as_it_was_raised() -> None:
 
         errors = [status.error_from_rpc(each.value) for each in (missing, invalid)]
         assert isinstance(errors[0], NotFound)
-        assert str(errors[0]) == "there is no service web"
+        assert str(errors[0]) == "service web not found"
         assert isinstance(errors[1], InvalidInput)
         assert errors[1].path == "web.replicas"
 

@@ -11,6 +11,7 @@ import pytest
 from ansible_collections.warren.core.plugins.action import (
     warren_bundle_part as sender,
 )
+from ansible_collections.warren.core.plugins.module_utils import architectures
 from ansible_collections.warren.core.plugins.module_utils.bundle import (
     bundle_files,
     bundle_images,
@@ -226,7 +227,7 @@ def test_a_host_deletes_only_the_files_that_it_was_sent(
 ) -> None:
     host, archive = tmp_path_factory.mktemp("host"), bundle / "part.tar"
     (host / "theirs").write_text("the only copy")
-    own = next(k for k, v in warren_bundle_part.MACHINES.items() if v == platform.machine())
+    own = architectures.normalized(platform.machine())
 
     def send(release: str, *names: str) -> None:
         part = bundle_files.part(bundle_files.load_manifest(bundle), release)

@@ -13,9 +13,9 @@ from warren.model.nodes import NodeState, NodeStatus
 from warren.model.services import Service
 from warren.model.tasks import DesiredState, TaskState
 from warren.state import commands as c
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
+from warren.testing import invariants
 from warren.testing.builders import (
     a_cluster,
     a_mesh_key,

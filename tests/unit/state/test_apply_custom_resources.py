@@ -12,9 +12,10 @@ from warren.model.custom_resources import (
     CustomResourceStatus,
 )
 from warren.state import commands as c
-from warren.state import invariants, versions
+from warren.state import versions
 from warren.state.apply import apply, custom_resources
 from warren.state.cluster import ClusterState
+from warren.testing import invariants
 
 from tests.unit.manager.manager_kit import a_cluster_state
 

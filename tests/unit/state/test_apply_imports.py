@@ -12,9 +12,9 @@ from warren.model.errors import FailedPrecondition
 from warren.model.imports import ImportSpec
 from warren.model.services import ServiceMode
 from warren.state import commands as c
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
+from warren.testing import invariants
 from warren.testing.builders import NOON, a_service, a_spec, a_state
 
 

@@ -9,9 +9,10 @@ from warren.model.secrets import FileKind, SecretReference, SecretSpec
 from warren.model.services import RestartCondition, RestartPolicy, Run, Service, ServiceMode
 from warren.model.tasks import TaskState
 from warren.state import commands as c
-from warren.state import invariants, references, versions
+from warren.state import references, versions
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
+from warren.testing import invariants
 from warren.testing.builders import (
     NOON,
     a_job,

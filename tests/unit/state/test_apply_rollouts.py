@@ -14,9 +14,9 @@ from warren.model.rollouts import (
 )
 from warren.model.services import Revision, Service, template_of
 from warren.state import commands as c
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
+from warren.testing import invariants
 from warren.testing.builders import a_service, a_spec, a_state, an_update, at
 
 

@@ -21,9 +21,10 @@ from warren.model.secrets import (
 from warren.model.services import Service
 from warren.model.tasks import TaskState
 from warren.state import commands as c
-from warren.state import invariants, references, versions
+from warren.state import references, versions
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
+from warren.testing import invariants
 from warren.testing.builders import (
     NOON,
     a_config,

@@ -9,7 +9,6 @@ from warren.model.nodes import NodeState
 from warren.model.services import Service
 from warren.model.tasks import Task, TaskState, TaskStatus
 from warren.model.volumes import Volume, VolumeSpec
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import (
@@ -27,6 +26,7 @@ from warren.state.commands import (
     RemoveVolume,
     SetTaskStatus,
 )
+from warren.testing import invariants
 from warren.testing.builders import (
     NOON,
     a_mount,

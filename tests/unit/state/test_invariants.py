@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 from warren.model.nodes import Availability, NodeState
 from warren.model.tasks import TaskState
-from warren.state import invariants
 from warren.state.cluster import ClusterState
+from warren.testing import invariants
 from warren.testing.builders import a_mesh_key, a_node, a_service, a_state, a_task
 
 W1, W2 = a_node("w1"), a_node("w2")

@@ -84,8 +84,8 @@ async def test_a_rejection_is_an_outcome_of_propose_and_an_error_of_commit(store
 
     outcome = await store.propose(remove)
 
-    assert outcome == Rejected(index=101, reason="NotFound", message="there is no service web")
-    with pytest.raises(NotFound, match="there is no service web"):
+    assert outcome == Rejected(index=101, reason="NotFound", message="service web not found")
+    with pytest.raises(NotFound, match="service web not found"):
         await store.commit(remove)
     await store.commit(PUT)
     with pytest.raises(

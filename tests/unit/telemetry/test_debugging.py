@@ -47,7 +47,7 @@ async def test_each_task_reports_where_it_waits(tmp_path: Path) -> None:
         mode = path.stat().st_mode & 0o777
     waiting.cancel()
 
-    assert "waits_for_ever (patient)\n    unit/api/test_debugging.py:" in text
+    assert "waits_for_ever (patient)\n    unit/telemetry/test_debugging.py:" in text
     assert (mode, path.exists()) == (0o600, False)
 
 
@@ -67,7 +67,7 @@ async def test_a_profile_has_a_line_for_each_stack(tmp_path: Path) -> None:
 
 COLLECTING_WHILE_PROFILING = """
 import asyncio, gc, threading
-from warren.api import debugging
+from warren.telemetry import debugging
 
 async def main():
     for _ in range(20):

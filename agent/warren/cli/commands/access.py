@@ -1,7 +1,6 @@
 """`warren access`: issues, lists and revokes user credentials."""
 
 import argparse
-import sys
 from collections.abc import Sequence
 from datetime import timedelta
 from difflib import get_close_matches
@@ -20,7 +19,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser = common.add_command(commands, shared, "ls", "list credentials", ls)
     listing.add_options(parser)
     parser = common.add_command(
-        commands, shared, "issue", "issue a credential for a user, as a context file", issue
+        commands, shared, "create issue", "issue a credential for a user, as a context file", issue
     )
     parser.add_argument("user", metavar="USER")
     roles = [role.value for role in AccessRole]
@@ -42,7 +41,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         help="write the context to this file, readable only by you (default: stdout)",
     )
     parser = common.add_command(
-        commands, shared, "revoke", "revoke credentials by user name or ID", revoke
+        commands, shared, "rm revoke", "revoke credentials by user name or ID", revoke
     )
     parser.add_argument("access", nargs="+", metavar="USER|ID")
     parser.add_argument(
@@ -50,6 +49,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         action="store_true",
         help="also revoke users who are not listed; they may hold a certificate from version 0.1",
     )
+    common.add_dry_run_option(parser)
 
 
 def add_controls_option(parser: argparse.ArgumentParser) -> None:
@@ -94,6 +94,8 @@ def ls(options: Options) -> int:
 
 def issue(options: Options) -> int:
     """Generates a private key locally and requests a certificate for it."""
+    import yaml
+
     from warren.client import contexts, issuing
 
     file = Path(options.file) if options.file else None
@@ -104,26 +106,28 @@ def issue(options: Options) -> int:
         context = issuing.issue(
             client, options.user, role=role, valid=options.valid, controls=options.controls
         )
-    if file is None:
-        sys.stdout.write(contexts.to_text(context))
-    else:
+    if file is not None:
         issuing.write(file, context)
-    return 0
+        return common.show_result(options, {"file": options.file})
+    text = contexts.to_text(context)
+    return common.show_result(options, yaml.safe_load(text), text.rstrip("\n"))
 
 
 def revoke(options: Options) -> int:
     """Revokes credentials, with effect from the next call."""
-    with common.client(options) as client:
+    with common.client(options) as client, common.results(options) as report:
         if not options.unlisted:
             _check_listed(options.access, client.list_accesses())
-        for access in options.access:
-            done = client.revoke_access(access)
-            if done.revoked:
-                print(f"{access}: {done.revoked} revoked")
+        for access in dict.fromkeys(options.access):
+            if options.dry_run:
+                result = "would be revoked"
+            elif (done := client.revoke_access(access)).revoked:
+                result = f"{done.revoked} revoked"
             elif done.changed:
-                print(f"{access}: certificates from version 0.1 are now rejected")
+                result = "certificates from version 0.1 are now rejected"
             else:
-                raise NotFound(f"no credential found for {access}")
+                raise NotFound(f"credential {access} not found")
+            report({"name": access, "changed": True}, f"{access}: {result}")
     return 0
 
 
@@ -134,4 +138,4 @@ def _check_listed(requested: Sequence[str], accesses: Sequence[Access]) -> None:
         if access not in known:
             similar = get_close_matches(access, known, n=1)
             suggestion = f"; did you mean {similar[0]}?" if similar else ""
-            raise NotFound(f"no credential found for {access}{suggestion}")
+            raise NotFound(f"credential {access} not found{suggestion}")

@@ -2,15 +2,15 @@
 
 import argparse
 import re
-from contextlib import suppress
 from typing import Any
 
-from warren.cli import common, deploy
+from warren.cli import common, deploy, resources
 from warren.cli.commands import service
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
-from warren.model.admission import ADMISSION_PREFIX, AdmissionPolicyApplied
-from warren.model.errors import AlreadyExists, FailedPrecondition, NotFound
+from warren.model import kinds
+from warren.model.admission import ADMISSION_PREFIX, AdmissionPolicyView
+from warren.model.errors import FailedPrecondition
 from warren.model.manifest import parse_admission_policy
 
 HEADERS = ("NAME", "KINDS", "ACTION", "CHECK", "PROBLEM")
@@ -20,29 +20,18 @@ VIOLATION_HEADERS = ("POLICY", "KIND", "NAME", "REASON")
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers the `admission-policy` commands."""
     summary = "set rules that services and other resources must pass"
-    commands = common.add_group(subparsers, "admission-policy", summary)
-    parser = common.add_command(commands, shared, "ls", "list admission policies", ls)
-    listing.add_options(parser)
-    common.add_stale_option(parser)
-    summary = "show details of admission policies"
-    parser = common.add_command(commands, shared, "inspect", summary, inspect)
-    parser.add_argument("policy", nargs="+", metavar="POLICY")
-    common.add_stale_option(parser)
+    group = resources.add_group(subparsers, shared, kinds.ADMISSION_POLICY, summary)
+    group.add_ls(resources.table(kinds.ADMISSION_POLICY, HEADERS, _row))
+    group.add_inspect(about=", with the resources that violate them", violations=True)
     summary = "list the existing resources that violate a policy"
-    parser = common.add_command(commands, shared, "violations", summary, violations)
-    listing.add_options(parser)
+    listing.add_options(
+        common.add_command(group.commands, shared, "violations", summary, violations)
+    )
     summary = "create a policy with a rule; declare a webhook with warren apply"
-    parser = common.add_command(commands, shared, "create", summary, create)
-    parser.add_argument("name", metavar="POLICY")
-    _add_spec_options(parser)
-    parser = common.add_command(commands, shared, "update", "update an admission policy", update)
-    parser.add_argument("policy", metavar="POLICY")
-    _add_spec_options(parser)
-    parser = common.add_command(commands, shared, "rm", "remove admission policies", rm)
-    parser.add_argument("policy", nargs="+", metavar="POLICY")
-    common.add_dry_run_option(parser)
+    group.add_writes(write, _add_spec_options, create=summary)
+    group.add_rm()
     summary = "check whether the policies admit manifest files, without applying them"
-    parser = common.add_command(commands, shared, "test", summary, evaluate)
+    parser = common.add_command(group.commands, shared, "test", summary, evaluate)
     more = "YAML file or directory with manifests or policies, or - for stdin (repeatable)"
     parser.add_argument("-f", "--file", required=True, action="append", metavar="FILE", help=more)
 
@@ -57,39 +46,14 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--message", metavar="TEXT", help="reason that users get for a violation")
     more = "what happens to a change that violates the policy (default: deny)"
     parser.add_argument("--action", choices=("deny", "warn"), help=more)
-    common.add_dry_run_option(parser)
 
 
-def ls(options: Options) -> int:
-    """Lists admission policies."""
+def _row(view: AdmissionPolicyView) -> tuple[str, ...]:
     from warren.reports import admission_policy_reports
 
-    with common.client(options) as client:
-        views = client.list_admission_policies(stale=options.stale)
-    rows = [
-        (
-            each.spec.name,
-            ",".join(each.spec.kinds),
-            each.spec.action.value,
-            service.truncate(admission_policy_reports.check_of(each.spec)),
-            each.webhook_problem,
-        )
-        for each in (view.policy for view in views)
-    ]
-    return listing.show(options, list(map(admission_policy_reports.report, views)), HEADERS, rows)
-
-
-def inspect(options: Options) -> int:
-    """Prints the details of policies, with the existing objects that violate them."""
-    from warren.reports import admission_policy_reports
-
-    with common.client(options) as client:
-        views = [
-            client.get_admission_policy(name, stale=options.stale, violations=True)
-            for name in options.policy
-        ]
-    data = list(map(admission_policy_reports.report, views))
-    return common.show_data(options, data if len(data) > 1 else data[0])
+    spec = view.policy.spec
+    check = service.truncate(admission_policy_reports.check_of(spec))
+    return spec.name, ",".join(spec.kinds), spec.action.value, check, view.policy.webhook_problem
 
 
 def violations(options: Options) -> int:
@@ -101,36 +65,18 @@ def violations(options: Options) -> int:
     return listing.show(options, data, VIOLATION_HEADERS, rows)
 
 
-def create(options: Options) -> int:
-    """Creates a policy."""
-    spec, fields = parse_admission_policy(_manifest(options, options.name))
+def write(options: Options) -> int:
+    """Creates a policy, or changes the fields that the options specify."""
+    kind, name = kinds.ADMISSION_POLICY, options.name
+    spec, fields = parse_admission_policy(_manifest(options, name))
     with common.client(options) as client:
-        with suppress(NotFound):
-            client.get_admission_policy(spec.name)
-            raise AlreadyExists(f"admission-policy {spec.name} already exists")
-        applied = client.apply_admission_policy(spec, fields, dry_run=options.dry_run)
-    return _report(options, applied)
-
-
-def update(options: Options) -> int:
-    """Updates the fields of a policy that the options specify."""
-    spec, fields = parse_admission_policy(_manifest(options, options.policy))
-    with common.client(options) as client:
-        version = client.get_admission_policy(spec.name).policy.version
+        version = resources.expected_version(options, client, kind, name)
         applied = client.apply_admission_policy(
             spec, fields, expected_version=version, dry_run=options.dry_run
         )
-    return _report(options, applied)
-
-
-def rm(options: Options) -> int:
-    """Removes policies."""
-    with common.client(options) as client:
-        for name in options.policy:
-            if not client.delete_admission_policy(name, dry_run=options.dry_run):
-                raise NotFound(f"there is no admission policy {name}")
-            print(f"{name}: {'would be removed' if options.dry_run else 'removed'}")
-    return 0
+    lines = deploy.result_lines(options, kind, name, applied)
+    lines += () if options.dry_run else (f"  {line}" for line in applied.plan)
+    return resources.show_change(options, name, applied, *lines, more={"plan": list(applied.plan)})
 
 
 def evaluate(options: Options) -> int:
@@ -170,17 +116,3 @@ def _manifest(options: Options, name: str) -> dict[str, Any]:
         **{key: getattr(options, key) for key in ("when", "require", "message", "action")},
     }
     return {"name": name, **{key: value for key, value in given.items() if value is not None}}
-
-
-def _report(options: Options, applied: AdmissionPolicyApplied) -> int:
-    name = applied.after.name
-    if options.output != "table":
-        data = {"name": name, **deploy.change_data(applied), **deploy.notes_data(applied)}
-        return common.show_data(options, data)
-    if options.dry_run:
-        print(*deploy.object_lines(f"admission-policy {name}", applied), sep="\n")
-    else:
-        print(f"{name}: {deploy.result_status(applied)}", *applied.plan, sep="\n  ")
-    for warning in applied.warnings:
-        common.print_stderr(warning)
-    return 0

@@ -44,7 +44,7 @@ def audit(options: Options) -> int:
         raise InvalidInput("cannot be combined with --since, --object or --by", path="--check")
     with common.client(options) as client:
         if options.check:
-            return _verify(client.audit())
+            return _verify(options, client.audit())
         for line in client.audit(since=options.since, object=options.object, by=options.by):
             if options.output == "table":
                 print(terminal.one_line(format_entry(json.loads(line))), flush=True)
@@ -69,7 +69,7 @@ def _format_change(change: Mapping[str, Any]) -> str:
     return f"{change['object']} {change['did']}{names}"
 
 
-def _verify(lines: Iterable[str]) -> int:
+def _verify(options: Options, lines: Iterable[str]) -> int:
     from warren.model.audit import breaches
 
     count = 0
@@ -81,8 +81,7 @@ def _verify(lines: Iterable[str]) -> int:
             yield line
 
     found = list(breaches(counted()))
-    for breach in found:
-        print(breach)
-    if not found:
-        print(f"verified {count} {'entry' if count == 1 else 'entries'}: none missing or modified")
+    intact = f"verified {count} {'entry' if count == 1 else 'entries'}: none missing or modified"
+    data = {"intact": not found, "entries": count, "problems": list(map(str, found))}
+    common.show_result(options, data, *(map(str, found) if found else [intact]))
     return 1 if found else 0

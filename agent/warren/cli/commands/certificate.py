@@ -37,6 +37,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         metavar="DURATION",
         help="how long to wait for the certificates, or 0s to not wait (default: 5m)",
     )
+    common.add_dry_run_option(parser)
 
 
 def list_certificates(options: Options) -> int:
@@ -66,20 +67,22 @@ def renew(options: Options) -> int:
     if bool(options.host) == options.all:
         raise InvalidInput("specify either host names or --all", path="host")
     with common.client(options) as client:
-        secrets = client.order_certificates(options.host, older_than=options.older_than)
-        if not options.wait_timeout:
-            for secret in secrets:
-                print(f"{secret}: renewal requested")
-            return 0
+        secrets = client.order_certificates(
+            options.host, older_than=options.older_than, dry_run=options.dry_run
+        )
+        data = [{"name": secret, "changed": True} for secret in secrets]
+        if options.dry_run or not options.wait_timeout:
+            result = "would be renewed" if options.dry_run else "renewal requested"
+            return common.show_result(options, data, *(f"{each}: {result}" for each in secrets))
         from warren.client import rotations
 
         rotations.wait_issued(
             client,
             secrets,
             timeout=options.wait_timeout,
-            on_progress=lambda secret: print(f"{secret}: renewed", flush=True),
+            on_progress=lambda secret: common.print_text(options, f"{secret}: renewed"),
         )
-    return 0
+    return common.show_result(options, data)
 
 
 def _format_date(moment: datetime | None) -> str:

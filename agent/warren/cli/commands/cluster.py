@@ -4,7 +4,7 @@ import argparse
 import socket
 from datetime import timedelta
 
-from warren.cli import common
+from warren.cli import common, resources
 from warren.cli.commands import (
     cluster_autolock,
     cluster_backup,
@@ -17,7 +17,6 @@ from warren.cli.commands import node as nodes
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.model.clusters import CaPhase
-from warren.model.errors import NotFound
 from warren.model.manifest import parse_cluster, parse_node
 from warren.model.nodes import NodeRole
 from warren.model.stores import StoreEngine, StoreView
@@ -110,6 +109,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         metavar="DURATION",
         help="how long to wait for the rotation (default: 15m)",
     )
+    common.add_dry_run_option(parser)
 
     tokens = common.add_group(commands, "join-token", "manage join tokens")
     parser = common.add_command(
@@ -134,6 +134,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     listing.add_options(parser, key="id")
     parser = common.add_command(tokens, shared, "rm", "revoke join tokens", remove_tokens)
     parser.add_argument("token", nargs="+", metavar="ID")
+    common.add_dry_run_option(parser)
 
 
 def info(options: Options) -> int:
@@ -184,7 +185,8 @@ def init(options: Options) -> int:
         mesh_key.public_key(configuration.mesh_key_path),
         store=StoreEngine(options.store),
     )
-    print(f"{membership.cluster}: created, with {membership.name} as its first manager")
+    line = f"{membership.cluster}: created, with {membership.name} as its first manager"
+    common.show_result(options, {"name": membership.cluster, "manager": membership.name}, line)
     common.print_stderr(
         f"to start it, run: systemctl enable --now {nodes.systemd_units(membership.roles)}"
     )
@@ -196,21 +198,28 @@ def rotate_ca(options: Options) -> int:
     from warren.client import rotations
 
     with common.client(options) as client:
+        if options.dry_run:
+            changed = client.rotate_ca(
+                overlap=options.overlap, older_than=options.older_than, dry_run=True
+            )
+            line = "the CA would be replaced" if changed else "unchanged"
+            return common.show_result(options, {"changed": changed}, line)
         changed = rotations.replace_ca(
             client,
             overlap=options.overlap,
             older_than=options.older_than,
             timeout=options.wait_timeout,
-            on_progress=lambda line: print(line, flush=True),
+            on_progress=lambda line: common.print_text(options, line),
         )
         view = client.get_cluster()
     for warning in rotations.ca_warnings(view):
         common.print_stderr(f"warning: {warning}")
+    line = "the CA was replaced" if changed else "unchanged"
     if view.ca_rotation is not None:
-        print("the old CA is removed after that; run warren cluster info to follow the progress")
-    else:
-        print("the CA was replaced" if changed else "unchanged")
-    return 0
+        line = "the old CA is removed after that; run warren cluster info to follow the progress"
+    return common.show_result(
+        options, {"changed": changed, "rotating": view.ca_rotation is not None}, line
+    )
 
 
 def create_token(options: Options) -> int:
@@ -241,11 +250,10 @@ def list_tokens(options: Options) -> int:
 def remove_tokens(options: Options) -> int:
     """Revokes join tokens."""
     with common.client(options) as client:
-        for token_id in options.token:
-            if not client.delete_join_token(token_id):
-                raise NotFound(f"join token {token_id} not found")
-            print(token_id)
-    return 0
+        known = (each.id for each in client.list_join_tokens())
+        return resources.remove_listed(
+            options, "join token", options.token, known, client.delete_join_token, done="{name}"
+        )
 
 
 def _member_row(view: NodeView) -> tuple[str, ...]:

@@ -59,12 +59,13 @@ def unlock(options: Options) -> int:
     with common.client(options) as client:
         view = client.get_autolock()
         if view.lock is None:
-            print("autolock is off: no manager is locked")
-            return 0
+            line = "autolock is off: no manager is locked"
+            return common.show_result(options, {"unlocked": []}, line)
         passphrase = _read_key(options.key_file, "unlock key")
         unlocked = autolock.unlock(client, passphrase)
         unresponsive = autolock.unresponsive(client.get_autolock())
-    print(f"unlocked: {', '.join(unlocked)}" if unlocked else "no manager is locked")
+    line = f"unlocked: {', '.join(unlocked)}" if unlocked else "no manager is locked"
+    common.show_result(options, {"unlocked": list(unlocked)}, line)
     _require_all_responded(unresponsive)
     return 0
 
@@ -77,9 +78,7 @@ def enable(options: Options) -> int:
         if client.get_autolock().lock is not None:
             raise FailedPrecondition(autolock.ALREADY_ON_MESSAGE)
         view = autolock.turn_on(client, _read_new_key(options.key_file, "unlock key"))
-    print("autolock is on; secrets are being re-encrypted")
-    _warn_still_locked(view)
-    return 0
+    return _show_locked(options, view, "autolock is on; secrets are being re-encrypted")
 
 
 def rotate(options: Options) -> int:
@@ -89,9 +88,7 @@ def rotate(options: Options) -> int:
     with common.client(options) as client:
         now = _read_key(options.key_file, "current unlock key")
         view = autolock.change(client, now, _read_new_key(options.new_key_file, "new unlock key"))
-    print("unlock key changed; secrets are being re-encrypted")
-    _warn_still_locked(view)
-    return 0
+    return _show_locked(options, view, "unlock key changed; secrets are being re-encrypted")
 
 
 def disable(options: Options) -> int:
@@ -100,8 +97,8 @@ def disable(options: Options) -> int:
 
     with common.client(options) as client:
         changed = autolock.turn_off(client)
-    print("autolock is off" if changed else "autolock is already off")
-    return 0
+    line = "autolock is off" if changed else "autolock is already off"
+    return common.show_result(options, {"changed": changed}, line)
 
 
 def _add_key_file(parser: argparse.ArgumentParser, option: str, what: str) -> None:
@@ -140,13 +137,17 @@ def _read_key(file: str | None, noun: str) -> "Secret":
     return Secret(text)
 
 
-def _warn_still_locked(view: "AutolockView") -> None:
-    """Warns about managers that did not receive the key and are now locked."""
+def _show_locked(options: Options, view: "AutolockView", line: str) -> int:
+    """Prints the result, and warns about managers that did not receive the key."""
+    from warren.reports import credential_reports
+
+    common.show_result(options, credential_reports.autolock(view), line)
     names = [each.name for each in view.managers if each.locked or not each.answered]
     if names:
         common.print_stderr(
             f"managers that need unlocking: {', '.join(names)}; run warren cluster unlock"
         )
+    return 0
 
 
 def _require_all_responded(unresponsive: Iterable[str]) -> None:

@@ -32,7 +32,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
         "lease",
         "manage maintenance leases, which let one holder at a time take hosts down",
     )
-    parser = common.add_command(leases, shared, "show", "list leases and their holders", show)
+    parser = common.add_command(leases, shared, "ls show", "list leases and their holders", show)
     listing.add_options(parser)
 
     parser = common.add_command(leases, shared, "take", "acquire a lease and print its claim", take)
@@ -72,22 +72,28 @@ def show(options: Options) -> int:
 def take(options: Options) -> int:
     """Acquires a lease, waiting up to `--wait-timeout`, and prints its claim."""
     with common.client(options) as client:
-        print(_take(client, options).claim)
-    return 0
+        lease = _take(client, options)
+    return _show_held(options, lease, str(lease.claim))
 
 
 def renew(options: Options) -> int:
     """Extends a lease by its original duration, starting now."""
     with common.client(options) as client:
         lease = client.renew_lease(options.claim).lease
-    print(f"{lease.name}: valid until {_format_time(lease.expires_at)}")
-    return 0
+    return _show_held(options, lease, f"{lease.name}: valid until {_format_time(lease.expires_at)}")
+
+
+def _show_held(options: Options, lease: Lease, line: str) -> int:
+    from warren.reports import cluster_reports
+
+    return common.show_result(options, cluster_reports.lease(LeaseView(lease=lease)), line)
 
 
 def release(options: Options) -> int:
     """Releases a lease. Others cannot acquire it while its holder has unfinished nodes."""
     with common.client(options) as client:
-        return _release(client, options.claim)
+        changed = _release(client, options.claim)
+    return common.show_result(options, {"name": options.claim.name, "changed": changed})
 
 
 def run(options: Options) -> int:
@@ -169,7 +175,7 @@ def _take(client: "Client", options: Options) -> Lease:
     )
 
 
-def _release(client: "Client", claim: LeaseClaim) -> int:
+def _release(client: "Client", claim: LeaseClaim) -> bool:
     response = client.release_lease(claim)
     if not response.changed:
         common.print_stderr(f"lease {claim.name} was no longer held")
@@ -178,7 +184,7 @@ def _release(client: "Client", claim: LeaseClaim) -> int:
         common.print_stderr(
             f"lease {claim.name} stays blocked until these nodes are back in service: {left}"
         )
-    return 0
+    return response.changed
 
 
 def _add_options(parser: argparse.ArgumentParser) -> None:

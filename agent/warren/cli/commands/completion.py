@@ -2,17 +2,19 @@
 call.
 
 Candidates come from the parser itself, so no command or option can be missing. The names of
-services, nodes, secrets, configs, volumes and routes come from the cluster, with a timeout of one
-second.
+objects come from the cluster, with a timeout of one second.
 """
 
 import argparse
 import re
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
+from warren.model import kinds
 from warren.model.errors import WarrenError
+from warren.model.kinds import Kind
 
 HIDDEN_COMMAND = "__complete"
 
@@ -106,18 +108,22 @@ def _values(action: argparse.Action) -> list[str]:
     if isinstance(action.metavar, str) and re.fullmatch(r"[a-z_]+(\|[a-z_]+)+", action.metavar):
         # These are not `choices`, because the cluster validates the value.
         return action.metavar.split("|")
-    names = _NAMES.get(action.dest)
+    completes = vars(action).get("completes")  # `resources.Group.add` sets it.
+    names = partial(_names, *completes) if completes else _NAMES.get(action.dest)
     try:
         return names() if names else []
     except WarrenError:
         return []
 
 
-def _service_names() -> list[str]:
-    from warren.client import connect
+def _names(kind: Kind, with_unnamed: bool = False) -> list[str]:
+    """Returns the names of a kind's objects. Only the routes of services are unnamed."""
+    from warren.client import connect, objects
 
+    brief = {kinds.SERVICE: {"summary": True}, kinds.VOLUME: {"usage": False}}.get(kind, {})
     with connect(timeout=1.0) as client:
-        return [view.service.spec.name for view in client.list_services(summary=True)]
+        views = objects.list_all(client, kind, **brief)
+    return [objects.name_in(kind, v) for v in views if with_unnamed or kind.spec_of(v).name]
 
 
 def _stack_names() -> list[str]:
@@ -138,95 +144,11 @@ def _job_names() -> list[str]:
     return [view.service.spec.name for view in views if view.service.spec.is_job]
 
 
-def _node_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.node.spec.name for view in client.list_nodes()]
-
-
-def _volume_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.volume.spec.name for view in client.list_volumes(usage=False)]
-
-
 def _image_names() -> list[str]:
     from warren.client import connect
 
     with connect(timeout=1.0) as client:
         return [name for view in client.list_pushed_images() for name in view.image.names]
-
-
-def _route_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.spec.name or view.id for view in client.list_routes()]
-
-
-def _peering_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.spec.name for view in client.list_peerings()]
-
-
-def _standalone_route_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.spec.name for view in client.list_routes() if view.spec.name]
-
-
-def _import_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.spec.name for view in client.list_imports()]
-
-
-def _policy_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.policy.spec.name for view in client.list_admission_policies()]
-
-
-def _custom_kinds() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.spec.name for view in client.list_custom_resource_definitions()]
-
-
-def _custom_resource_keys() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [each.spec.key for each in client.list_custom_resources()]
-
-
-def _ranking_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.spec.name for view in client.list_rankings()]
-
-
-def _secret_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.spec.name for view in client.list_secrets()]
-
-
-def _config_names() -> list[str]:
-    from warren.client import connect
-
-    with connect(timeout=1.0) as client:
-        return [view.spec.name for view in client.list_configs()]
 
 
 def _user_names() -> list[str]:
@@ -243,26 +165,14 @@ def _context_names() -> list[str]:
 
 
 _NAMES: dict[str, Callable[[], list[str]]] = {
-    "service": _service_names,
-    "compose_service": _service_names,
+    **{kind.field: partial(_names, kind) for kind in kinds.KINDS},
+    "compose_service": partial(_names, kinds.SERVICE),
+    "custom_kind": partial(_names, kinds.CUSTOM_RESOURCE_DEFINITION),
+    "from_peering": partial(_names, kinds.PEERING),
+    "export_to": partial(_names, kinds.PEERING),
     "stack": _stack_names,
     "job": _job_names,
-    "node": _node_names,
-    "secret_name": _secret_names,
-    "volume_name": _volume_names,
     "image_name": _image_names,
-    "route": _route_names,
-    "route_name": _standalone_route_names,
-    "import_name": _import_names,
-    "policy": _policy_names,
-    "custom_kind": _custom_kinds,
-    "custom_resource": _custom_resource_keys,
-    "ranking": _ranking_names,
-    "ranking_name": _ranking_names,
-    "peering": _peering_names,
-    "from_peering": _peering_names,
-    "export_to": _peering_names,
-    "config_name": _config_names,
     "access": _user_names,
     "context": _context_names,
     "context_name": _context_names,

@@ -3,10 +3,10 @@
 import argparse
 from pathlib import Path
 
-from warren.cli import common
+from warren.cli import common, resources
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
-from warren.model.errors import AlreadyExists, NotFound
+from warren.model.errors import AlreadyExists
 
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
@@ -26,6 +26,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         commands, shared, "rm", "remove contexts and their private keys", rm
     )
     parser.add_argument("context_name", nargs="+", metavar="NAME")
+    common.add_dry_run_option(parser)
 
 
 def ls(options: Options) -> int:
@@ -55,8 +56,7 @@ def use(options: Options) -> int:
     from warren.client import contexts
 
     contexts.use(options.context_name)
-    print(options.context_name)
-    return 0
+    return common.show_result(options, {"name": options.context_name}, options.context_name)
 
 
 def add(options: Options) -> int:
@@ -74,16 +74,18 @@ def add(options: Options) -> int:
     contexts.save(name, context)
     if options.use:
         contexts.use(name)
-    print(name)
-    return 0
+    return common.show_result(options, {"name": name}, name)
 
 
 def rm(options: Options) -> int:
     """Removes context files. The credentials stay valid until `warren access revoke`."""
     from warren.client import contexts
 
-    for name in options.context_name:
-        if not contexts.remove(name):
-            raise NotFound(f"context {name} not found")
-        print(name)
-    return 0
+    return resources.remove_listed(
+        options,
+        "context",
+        options.context_name,
+        filter(contexts.exists, options.context_name),
+        contexts.remove,
+        done="{name}",
+    )

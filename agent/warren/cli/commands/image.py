@@ -3,11 +3,11 @@
 import argparse
 import sys
 
-from warren.cli import common
+from warren.cli import common, resources
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.cli.output.progress import ProgressLine
-from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
+from warren.model.errors import InvalidInput, NotFound
 from warren.model.pushed_images import PRUNE_AGE, PRUNE_KEEP, ImagePush, PushedImageView
 from warren.model.units import format_bytes_short, format_duration
 
@@ -142,19 +142,16 @@ def _row(name: str, view: PushedImageView) -> tuple[str, ...]:
 
 
 def rm(options: Options) -> int:
-    """Removes images. One that cannot be removed does not keep the others."""
-    failed = False
+    """Removes images."""
+    from warren.client.objects import Deleted
+
+    def delete(name: str, dry_run: bool) -> Deleted:
+        if not client.delete_pushed_image(name, dry_run=dry_run):
+            raise NotFound(f"image {name} not found")
+        return Deleted(changed=True)
+
     with common.client(options) as client:
-        for name in options.image_name:
-            try:
-                if not client.delete_pushed_image(name, dry_run=options.dry_run):
-                    raise NotFound(f"image {name} not found")
-            except (NotFound, FailedPrecondition) as error:
-                common.print_stderr(f"warren: {error}")
-                failed = True
-            else:
-                print(f"{name}: {'would be removed' if options.dry_run else 'removed'}")
-    return int(failed)
+        return resources.remove(options, options.image_name, delete)
 
 
 def prune(options: Options) -> int:

@@ -1,15 +1,12 @@
 """`warren import`: manages the local names of the services that peered clusters export."""
 
 import argparse
-from collections.abc import Iterable
-from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from warren.cli import common, deploy
+from warren.cli import common, deploy, resources
 from warren.cli.common import Options, Subparsers
-from warren.cli.output import listing
-from warren.model.errors import AlreadyExists, NotFound
+from warren.model import kinds
 from warren.model.imports import ImportApplied, ImportView
 from warren.model.manifest import parse_import
 
@@ -21,22 +18,12 @@ HEADERS = ("NAME", "FROM", "SERVICE", "VIP", "SERVED BY", "PROBLEM")
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers the `import` commands."""
-    commands = common.add_group(subparsers, "import", "use the services of peered clusters")
-    parser = common.add_command(commands, shared, "ls", "list imports and who serves them", ls)
-    listing.add_options(parser)
-    common.add_stale_option(parser)
-    parser = common.add_command(commands, shared, "inspect", "show details of imports", inspect)
-    parser.add_argument("import_name", nargs="+", metavar="IMPORT")
-    common.add_stale_option(parser)
-    parser = common.add_command(commands, shared, "create", "import a peer's service", create)
-    parser.add_argument("name", metavar="IMPORT")
-    _add_spec_options(parser)
-    parser = common.add_command(commands, shared, "update", "update an import", update)
-    parser.add_argument("import_name", metavar="IMPORT")
-    _add_spec_options(parser)
-    parser = common.add_command(commands, shared, "rm", "remove imports", rm)
-    parser.add_argument("import_name", nargs="+", metavar="IMPORT")
-    common.add_dry_run_option(parser)
+    summary = "use the services of peered clusters"
+    group = resources.add_group(subparsers, shared, kinds.IMPORT, summary)
+    group.add_ls(resources.table(kinds.IMPORT, HEADERS, _row), about=" and who serves them")
+    group.add_inspect()
+    group.add_writes(write, _add_spec_options, create="import a peer's service")
+    group.add_rm()
 
 
 def _add_spec_options(parser: argparse.ArgumentParser) -> None:
@@ -63,78 +50,30 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
         metavar="DURATION",
         help="with --wait, the maximum time to wait (default: 1m)",
     )
-    common.add_dry_run_option(parser)
 
 
-def ls(options: Options) -> int:
-    """Lists imports."""
+def _row(view: ImportView) -> tuple[str, ...]:
     from warren.reports import import_reports
 
-    with common.client(options) as client:
-        views = client.list_imports(stale=options.stale)
-    return listing.show(options, list(map(import_reports.report, views)), HEADERS, rows(views))
+    return (
+        view.spec.name,
+        ",".join(view.spec.from_),
+        view.spec.remote_name,
+        view.vip,
+        import_reports.served_by(view),
+        import_reports.problems(view),
+    )
 
 
-def rows(views: Iterable[ImportView]) -> list[tuple[str, ...]]:
-    """Returns one table row per import, matching `HEADERS`."""
-    from warren.reports import import_reports
-
-    return [
-        (
-            view.spec.name,
-            ",".join(view.spec.from_),
-            view.spec.remote_name,
-            view.vip,
-            import_reports.served_by(view),
-            import_reports.problems(view),
-        )
-        for view in views
-    ]
-
-
-def inspect(options: Options) -> int:
-    """Prints the details of imports."""
-    from warren.reports import import_reports
-
-    with common.client(options) as client:
-        views = [client.get_import(name, stale=options.stale) for name in options.import_name]
-    data = list(map(import_reports.report, views))
-    return common.show_data(options, data if len(data) > 1 else data[0])
-
-
-def create(options: Options) -> int:
-    """Creates an import."""
+def write(options: Options) -> int:
+    """Creates an import, or changes the fields that the options specify."""
     spec, fields = parse_import(_manifest(options, options.name))
     with common.client(options) as client:
-        with suppress(NotFound):
-            client.get_import(spec.name)
-            raise AlreadyExists(f"import {spec.name} already exists")
-        return _report(options, client, client.apply_import(spec, fields, dry_run=options.dry_run))
-
-
-def update(options: Options) -> int:
-    """Updates the fields of an import that the options specify."""
-    spec, fields = parse_import(_manifest(options, options.import_name))
-    with common.client(options) as client:
-        version = client.get_import(spec.name).version
+        version = resources.expected_version(options, client, kinds.IMPORT, spec.name)
         applied = client.apply_import(
             spec, fields, expected_version=version, dry_run=options.dry_run
         )
         return _report(options, client, applied)
-
-
-def rm(options: Options) -> int:
-    """Removes imports."""
-    with common.client(options) as client:
-        for name in options.import_name:
-            deleted = client.delete_import(name, dry_run=options.dry_run)
-            if not deleted.changed:
-                raise NotFound(f"there is no import {name}")
-            if options.dry_run:
-                print(f"import {name}: would be removed", *deleted.plan, sep="\n  ")
-            else:
-                print(f"{name}: removed")
-    return 0
 
 
 def _manifest(options: Options, name: str) -> dict[str, Any]:

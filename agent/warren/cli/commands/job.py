@@ -52,7 +52,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     wait_options.add_wait_options(parser)
 
     parser = common.add_command(
-        commands, shared, "list", "list the latest run of each job", list_runs
+        commands, shared, "ls list", "list the latest run of each job", list_runs
     )
     parser.add_argument(
         "job", nargs="?", default="", metavar="JOB", help="list all runs of this job instead"
@@ -60,7 +60,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     listing.add_options(parser, key="job and number")
     common.add_stale_option(parser)
 
-    parser = common.add_command(commands, shared, "show", "show details of a run", show)
+    parser = common.add_command(commands, shared, "inspect show", "show details of a run", show)
     _add_run_arguments(parser)
     common.add_stale_option(parser)
 
@@ -236,7 +236,8 @@ def _print_result(options: Options, response: RunActed, done: str) -> int:
         print(f"{view.service}: unchanged, run {view.run.number} {state}")
     else:
         would = "would be " if options.dry_run else ""
-        common.print_plan(f"{view.service}: run {view.run.number} {would}{done}", response.plan)
+        title = f"{view.service}: run {view.run.number} {would}{done}"
+        common.print_text(options, *common.plan_lines(title, response.plan))
     return 0
 
 

@@ -2,37 +2,34 @@
 
 import argparse
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from warren.cli import common
+from warren.cli import common, deploy, resources
 from warren.cli.commands import cluster_lease, node_check, node_images
 from warren.cli.common import Options, Subparsers
-from warren.cli.output import listing
-from warren.model import host_runtimes, units
+from warren.model import host_runtimes, kinds, units
 from warren.model.conditions import ConditionState
-from warren.model.errors import InvalidInput, NotFound
+from warren.model.errors import InvalidInput
 from warren.model.host_runtimes import HostRuntime
 from warren.model.manifest import parse_node
 from warren.model.nodes import Availability, HeldPort, NodeRole, NodeState
 from warren.model.views import NodeView
 
 if TYPE_CHECKING:
-    from warren.client import Client
     from warren.client.answers import NodeApplied
+    from warren.client.objects import Deleted
 
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers the `node` commands."""
-    commands = common.add_group(subparsers, "node", "manage nodes")
-    parser = common.add_command(commands, shared, "ls", "list nodes", ls)
-    listing.add_options(parser)
-    common.add_stale_option(parser)
-
-    parser = common.add_command(commands, shared, "inspect", "show details of nodes", inspect)
-    parser.add_argument("node", nargs="+", metavar="NODE")
-    common.add_stale_option(parser)
+    group = resources.add_group(subparsers, shared, kinds.NODE, "manage nodes")
+    commands = group.commands
+    group.add_ls(_show)
+    group.add_inspect()
 
     parser = common.add_command(
         commands, shared, "update", "update a node's labels, availability or other settings", update
@@ -78,6 +75,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         metavar="ADDRESS",
         help="IPv4 address at which peered clusters reach this node; '' for the node's own",
     )
+    common.add_dry_run_option(parser)
     cluster_lease.add_lease_option(parser)
 
     parser = common.add_command(
@@ -123,10 +121,8 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     )
     cluster_lease.add_lease_option(parser)
 
-    parser = common.add_command(commands, shared, "promote", "promote nodes to managers", promote)
-    parser.add_argument("node", nargs="+", metavar="NODE")
-    parser = common.add_command(commands, shared, "demote", "demote managers to workers", demote)
-    parser.add_argument("node", nargs="+", metavar="NODE")
+    common.add_dry_run_option(group.add("promote", "promote nodes to managers", promote, many=True))
+    common.add_dry_run_option(group.add("demote", "demote managers to workers", demote, many=True))
 
     parser = common.add_command(
         commands, shared, "rotate-key", "rotate WireGuard keys, one node at a time", rotate_key
@@ -147,12 +143,12 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         metavar="DURATION",
         help="how long to wait for all rotations, or 0s to not wait (default: 10m)",
     )
+    common.add_dry_run_option(parser)
 
     node_check.register(commands, shared)
     node_images.register(commands, shared)
 
-    parser = common.add_command(commands, shared, "rm", "remove nodes from the cluster", rm)
-    parser.add_argument("node", nargs="+", metavar="NODE")
+    parser = group.add_rm(rm, about=" from the cluster")
     parser.add_argument("--force", action="store_true", help="remove a node even if it is ready")
 
     parser = common.add_command(commands, shared, "join", "join this host to a cluster", join)
@@ -175,12 +171,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     )
 
 
-def ls(options: Options) -> int:
-    """Lists nodes."""
-    from warren.reports import node_reports
-
-    with common.client(options) as client:
-        views = client.list_nodes(stale=options.stale)
+def _show(options: Options, views: Sequence[NodeView]) -> int:
     has_portable = any(view.node.description.host_runtime.is_portable for view in views)
     has_devices = any(view.node.description.devices.groups for view in views)
     headers = (
@@ -196,24 +187,12 @@ def ls(options: Options) -> int:
         *(("RUNTIME",) if has_portable else ()),
         "MESSAGE",
     )
-    data = [node_reports.report(view) if listing.needs_data(options) else {} for view in views]
-    rows = [_row(view, with_runtime=has_portable, with_devices=has_devices) for view in views]
-    listing.show(options, data, headers, rows)
+    row = partial(_row, with_runtime=has_portable, with_devices=has_devices)
+    resources.table(kinds.NODE, headers, row)(options, views)
     if options.output == "table" and not options.quiet and (hint := _refresh_hint(views)):
         sys.stdout.flush()  # The hint must follow the table if both streams go to one pipe.
         common.print_stderr(hint)
     return 0
-
-
-def inspect(options: Options) -> int:
-    """Prints the details of nodes."""
-    from warren.reports import node_reports
-
-    with common.client(options) as client:
-        data = [
-            node_reports.report(client.get_node(name, stale=options.stale)) for name in options.node
-        ]
-    return common.show_data(options, data if len(data) > 1 else data[0])
 
 
 def update(options: Options) -> int:
@@ -235,11 +214,24 @@ def update(options: Options) -> int:
                 manifest[name] = getattr(options, name)
         spec, fields = parse_node(manifest)
         applied = client.apply_node(
-            options.node, spec, fields, expected_version=before.version, lease=options.lease
+            options.node,
+            spec,
+            fields,
+            expected_version=before.version,
+            lease=options.lease,
+            dry_run=options.dry_run,
         )
     _warn_about_pinned(applied)
-    print(f"{options.node}: {'changed' if applied.changed else 'unchanged'}")
-    return 0
+    lines = deploy.result_lines(options, kinds.NODE, options.node, applied)
+    lines += (f"  {line}" for line in applied.plan if options.dry_run)
+    return common.show_result(options, _change_data(options.node, applied), *lines)
+
+
+def _change_data(name: str, applied: "NodeApplied") -> dict[str, Any]:
+    from warren.client import drains
+
+    notes = {"plan": list(applied.plan), "warnings": list(drains.warnings(applied))}
+    return {"name": name, **deploy.change_data(applied), **notes}
 
 
 def drain(options: Options) -> int:
@@ -263,8 +255,8 @@ def drain(options: Options) -> int:
         _warn_about_pinned(applied)
         if options.dry_run:
             moves = "".join(f"; volume {each} would move" for each in applied.moving_volumes)
-            common.print_plan(f"{name}: would be drained{moves}", applied.plan)
-            return 0
+            lines = common.plan_lines(f"{name}: would be drained{moves}", applied.plan)
+            return common.show_result(options, _change_data(name, applied), *lines)
         before = applied.before.availability
         try:
             drains.wait_drained(
@@ -280,8 +272,7 @@ def drain(options: Options) -> int:
                 drains.set_availability(client, name, before, lease=options.lease)
                 common.print_stderr(f"{name}: availability restored to {before.value}")
             raise
-    print(f"{name}: drained")
-    return 0
+    return common.show_result(options, _change_data(name, applied), f"{name}: drained")
 
 
 def _warn_about_pinned(applied: "NodeApplied") -> None:
@@ -293,29 +284,29 @@ def _warn_about_pinned(applied: "NodeApplied") -> None:
 
 def promote(options: Options) -> int:
     """Promotes nodes one at a time. Each becomes a voter once its manager has caught up."""
-    with common.client(options) as client:
-        for name in options.node:
-            before = client.get_node(name).node.spec.roles
-            if _set_roles(client, name, (NodeRole.MANAGER, *before)):
-                common.print_stderr(
-                    f"to start the manager, run on {name}: systemctl enable --now warren-manager"
-                )
-    return 0
+    return _set_roles(options, lambda before: {NodeRole.MANAGER, *before})
 
 
 def demote(options: Options) -> int:
     """Demotes managers to workers, one at a time. A leader transfers leadership first."""
-    with common.client(options) as client:
-        for name in options.node:
-            _set_roles(client, name, (NodeRole.WORKER,))
+    return _set_roles(options, lambda _: {NodeRole.WORKER})
+
+
+def _set_roles(options: Options, change: Callable[[tuple[NodeRole, ...]], set[NodeRole]]) -> int:
+    with common.client(options) as client, common.results(options) as report:
+        wanted = {name: change(client.get_node(name).node.spec.roles) for name in options.names}
+        for name, roles in wanted.items():
+            spec, fields = parse_node({"name": name, "roles": sorted(each.value for each in roles)})
+            applied = client.apply_node(name, spec, fields, dry_run=options.dry_run)
+            report(
+                _change_data(name, applied),
+                *deploy.result_lines(options, kinds.NODE, name, applied),
+            )
+            if applied.changed and NodeRole.MANAGER in roles and not options.dry_run:
+                common.print_stderr(
+                    f"to start the manager, run on {name}: systemctl enable --now warren-manager"
+                )
     return 0
-
-
-def _set_roles(client: "Client", name: str, roles: tuple[NodeRole, ...]) -> bool:
-    spec, fields = parse_node({"name": name, "roles": sorted({role.value for role in roles})})
-    changed = client.apply_node(name, spec, fields).changed
-    print(f"{name}: {'changed' if changed else 'unchanged'}")
-    return changed
 
 
 def rotate_key(options: Options) -> int:
@@ -323,34 +314,35 @@ def rotate_key(options: Options) -> int:
     if bool(options.node) == options.all:
         raise InvalidInput("specify either node names or --all", path="node")
     with common.client(options) as client:
-        names = client.rotate_keys(options.node, older_than=options.older_than)
-        if not options.wait_timeout:
-            for name in names:
-                print(f"{name}: rotating")
-            return 0
+        names = client.rotate_keys(
+            options.node, older_than=options.older_than, dry_run=options.dry_run
+        )
+        data = [{"name": name, "changed": True} for name in names]
+        if options.dry_run or not options.wait_timeout:
+            result = "key would be rotated" if options.dry_run else "rotating"
+            return common.show_result(options, data, *(f"{name}: {result}" for name in names))
         from warren.client import rotations
 
         rotations.wait_rotated(
             client,
             names,
             timeout=options.wait_timeout,
-            on_progress=lambda name: print(f"{name}: key rotated", flush=True),
-            on_removed=lambda name: print(f"{name}: removed from the cluster", flush=True),
+            on_progress=lambda name: common.print_text(options, f"{name}: key rotated"),
+            on_removed=lambda name: common.print_text(options, f"{name}: removed from the cluster"),
         )
-    return 0
+    return common.show_result(options, data)
 
 
 def rm(options: Options) -> int:
     """Removes nodes from the cluster."""
+
+    def delete(name: str, dry_run: bool) -> "Deleted":
+        warnings = tuple(f"warning: {each}" for each in client.last_copy_warnings(name))
+        deleted = resources.deleter(client, kinds.NODE, force=options.force)(name, dry_run)
+        return replace(deleted, warnings=warnings)
+
     with common.client(options) as client:
-        for name in options.node:
-            warnings = client.last_copy_warnings(name)
-            if not client.delete_node(name, force=options.force):
-                raise NotFound(f"node {name} not found")
-            for warning in warnings:
-                common.print_stderr(f"warning: {warning}")
-            print(name)
-    return 0
+        return resources.remove(options, options.names, delete, done="{name}")
 
 
 def join(options: Options) -> int:
@@ -372,7 +364,14 @@ def join(options: Options) -> int:
         spec,
         patience=timedelta(seconds=max(options.timeout, 60.0)),
     )
-    print(f"{membership.name}: joined cluster {membership.cluster} as {membership.mesh_address}")
+    data = {
+        "name": membership.name,
+        "cluster": membership.cluster,
+        "address": membership.mesh_address,
+    }
+    common.show_result(
+        options, data, "{name}: joined cluster {cluster} as {address}".format(**data)
+    )
     common.print_stderr(
         f"to start it, run: systemctl enable --now {systemd_units(membership.roles)}"
     )

@@ -8,12 +8,12 @@ from datetime import timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from warren.cli import common
+from warren.cli import common, resources
 from warren.cli.common import Options, Subparsers
 from warren.cli.options.wait_options import add_wait_options
-from warren.cli.output import listing
 from warren.cli.parser import Parser
-from warren.model.errors import InvalidInput, NotFound
+from warren.model import kinds
+from warren.model.errors import InvalidInput
 from warren.model.peerings import PeeringChange, PeeringView
 
 if TYPE_CHECKING:
@@ -25,14 +25,14 @@ _TOKEN_BYTES_MAX = 16 * 2**10
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers the `peering` commands."""
-    commands = common.add_group(subparsers, "peering", "connect this cluster with other clusters")
+    summary = "connect this cluster with other clusters"
+    group = resources.add_group(subparsers, shared, kinds.PEERING, summary, metavar="PEER")
 
     def add_change(name: str, summary: str, run: common.Command) -> Parser:
-        parser = common.add_command(commands, shared, name, summary, run)
+        parser = common.add_command(group.commands, shared, name, summary, run)
         parser.add_argument(
             "peering",
             metavar="PEER",
-            nargs="+" if run is rm else None,
             help="name that this cluster uses for the other cluster",
         )
         parser.add_argument(
@@ -42,17 +42,11 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
     _add_invite_options(add_change("invite", "create an invitation for another cluster", invite))
     _add_accept_options(add_change("accept", "accept another cluster's invitation", accept))
-    parser = common.add_command(commands, shared, "ls", "list peerings", ls)
-    listing.add_options(parser)
-    common.add_stale_option(parser)
-    parser = common.add_command(
-        commands, shared, "inspect", "show the links and catalogs of peerings", inspect
-    )
-    parser.add_argument("peering", nargs="+", metavar="PEER")
-    common.add_stale_option(parser)
+    group.add_ls(resources.table(kinds.PEERING, HEADERS, _row))
+    group.add_inspect(about=", with their links and catalogs")
     add_change("pause", "stop all traffic and exchange with a peer", pause)
     add_change("resume", "resume a paused peering", resume)
-    add_change("rm", "remove peerings", rm)
+    group.add_rm()
 
 
 def _add_invite_options(parser: argparse.ArgumentParser) -> None:
@@ -169,16 +163,6 @@ def _wait_linked(options: Options, client: "Client", name: str) -> None:
         common.show_data(options, peering_reports.report(view))
 
 
-def ls(options: Options) -> int:
-    """Lists peerings."""
-    from warren.reports import peering_reports
-
-    with common.client(options) as client:
-        views = client.list_peerings(stale=options.stale)
-    data = [peering_reports.report(view) for view in views]
-    return listing.show(options, data, HEADERS, [_row(view) for view in views])
-
-
 def _row(view: PeeringView) -> tuple[str, ...]:
     return (
         view.spec.name,
@@ -196,16 +180,6 @@ def _links(view: PeeringView) -> str:
     return f"{sum(link.up for link in view.links)}/{len(view.links)}"
 
 
-def inspect(options: Options) -> int:
-    """Prints the details of peerings."""
-    from warren.reports import peering_reports
-
-    with common.client(options) as client:
-        views = [client.get_peering(name, stale=options.stale) for name in options.peering]
-    data = [peering_reports.report(view) for view in views]
-    return common.show_data(options, data if len(data) > 1 else data[0])
-
-
 def pause(options: Options) -> int:
     """Pauses a peering."""
     with common.client(options) as client:
@@ -218,19 +192,6 @@ def resume(options: Options) -> int:
     with common.client(options) as client:
         change = client.resume_peering(options.peering, dry_run=options.dry_run)
     return _print_change(options, options.peering, change, "resumed")
-
-
-def rm(options: Options) -> int:
-    """Removes peerings, after checking that all of them can be removed."""
-    names = tuple(dict.fromkeys(options.peering))
-    with common.client(options) as client:
-        for name in names:
-            if not client.delete_peering(name, dry_run=True).changed:
-                raise NotFound(f"peering {name} not found")
-        for name in names:
-            client.delete_peering(name, dry_run=options.dry_run)
-            print(f"{name}: removed{' (dry run)' if options.dry_run else ''}")
-    return 0
 
 
 def _print_change(options: Options, name: str, change: PeeringChange, verb: str) -> int:

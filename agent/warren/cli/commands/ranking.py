@@ -3,12 +3,11 @@
 import argparse
 from typing import Any
 
-from warren.cli import common, deploy
+from warren.cli import common, deploy, resources
 from warren.cli.common import Options, Subparsers
-from warren.cli.output import listing
-from warren.model import manifest
-from warren.model.errors import InvalidInput, NotFound
-from warren.model.rankings import RankingSpec
+from warren.model import kinds, manifest
+from warren.model.errors import InvalidInput
+from warren.model.rankings import RankingSpec, RankingView
 from warren.model.units import format_duration
 
 HEADERS = ("NAME", "SCORES", "EXCLUDED", "WRITTEN", "BY", "VALID", "SERVICES")
@@ -16,15 +15,15 @@ HEADERS = ("NAME", "SCORES", "EXCLUDED", "WRITTEN", "BY", "VALID", "SERVICES")
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers the `ranking` commands."""
-    commands = common.add_group(subparsers, "ranking", "steer the placement of new tasks")
-    parser = common.add_command(commands, shared, "ls", "list rankings", ls)
-    listing.add_options(parser)
-    common.add_stale_option(parser)
-    parser = common.add_command(commands, shared, "inspect", "show details of rankings", inspect)
-    parser.add_argument("ranking_name", nargs="+", metavar="RANKING")
-    common.add_stale_option(parser)
-    parser = common.add_command(commands, shared, "set", "create or replace a ranking", write)
-    parser.add_argument("ranking_name", metavar="RANKING")
+    summary = "steer the placement of new tasks"
+    group = resources.add_group(subparsers, shared, kinds.RANKING, summary)
+    group.add_ls(resources.table(kinds.RANKING, HEADERS, _row))
+    group.add_inspect()
+    group.add_writes(write, _add_spec_options, set="create a ranking, or replace all of it")
+    group.add_rm()
+
+
+def _add_spec_options(parser: argparse.ArgumentParser) -> None:
     more = "score of a node; higher is better, and other nodes have 0 (repeatable)"
     parser.add_argument("--score", action="append", default=[], metavar="NODE=NUMBER", help=more)
     more = "node that gets no new tasks (repeatable)"
@@ -35,50 +34,33 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("--valid", metavar="DURATION", help=more)
     more = "JSON or YAML file with scores, exclude and valid, or - for standard input"
     parser.add_argument("-f", "--file", metavar="FILE", help=more)
-    common.add_dry_run_option(parser)
-    parser = common.add_command(commands, shared, "rm", "remove rankings", rm)
-    parser.add_argument("ranking_name", nargs="+", metavar="RANKING")
-    common.add_dry_run_option(parser)
 
 
-def ls(options: Options) -> int:
-    """Lists rankings."""
-    from warren.reports import ranking_reports
-
-    with common.client(options) as client:
-        views = client.list_rankings(stale=options.stale)
-    rows = [
-        (
-            view.spec.name,
-            str(len(view.spec.scores)),
-            str(len(view.spec.exclude)),
-            f"{common.age(view.written_at)} ago",
-            view.written_by,
-            "expired" if view.expired else format_duration(view.spec.valid),
-            ",".join(view.services),
-        )
-        for view in views
-    ]
-    return listing.show(options, list(map(ranking_reports.report, views)), HEADERS, rows)
-
-
-def inspect(options: Options) -> int:
-    """Prints the details of rankings."""
-    from warren.reports import ranking_reports
-
-    with common.client(options) as client:
-        views = [client.get_ranking(name, stale=options.stale) for name in options.ranking_name]
-    data = list(map(ranking_reports.report, views))
-    return common.show_data(options, data if len(data) > 1 else data[0])
+def _row(view: RankingView) -> tuple[str, ...]:
+    return (
+        view.spec.name,
+        str(len(view.spec.scores)),
+        str(len(view.spec.exclude)),
+        f"{common.age(view.written_at)} ago",
+        view.written_by,
+        "expired" if view.expired else format_duration(view.spec.valid),
+        ",".join(view.services),
+    )
 
 
 def write(options: Options) -> int:
-    """Creates a ranking, or replaces all of its contents."""
+    """Writes a ranking. `update` keeps the fields that are not given, and `set` resets them."""
     from warren.reports import ranking_reports
 
-    spec, _ = manifest.parse(RankingSpec, _manifest(options), "ranking")
+    spec, given = manifest.parse(RankingSpec, _manifest(options), "ranking")
     with common.client(options) as client:
-        applied = client.apply_ranking(spec, dry_run=options.dry_run)
+        version = resources.expected_version(options, client, kinds.RANKING, spec.name)
+        if options.verb == "update":
+            applied = client.apply_ranking(
+                spec, given, expected_version=version, dry_run=options.dry_run
+            )
+        else:
+            applied = client.apply_ranking(spec, dry_run=options.dry_run)
     if options.output != "table":
         notes = {"plan": list(applied.plan), "warnings": list(applied.warnings)}
         planned = {"ranking": spec.name, **deploy.change_data(applied), **notes}
@@ -88,34 +70,21 @@ def write(options: Options) -> int:
         lines = deploy.object_lines(f"ranking {spec.name}", applied)
     else:
         result = deploy.result_status(applied) if applied.changed else "renewed"
-        lines = [f"{spec.name}: {result}, valid for {format_duration(spec.valid)}"]
+        lines = [f"{spec.name}: {result}, valid for {format_duration(applied.after.valid)}"]
     print(*lines, *(f"  {line}" for line in applied.plan), sep="\n")
     for warning in applied.warnings:
         common.print_stderr(warning)
     return 0
 
 
-def rm(options: Options) -> int:
-    """Removes rankings."""
-    with common.client(options) as client:
-        for name in options.ranking_name:
-            deleted = client.delete_ranking(name, dry_run=options.dry_run)
-            if not deleted.changed:
-                raise NotFound(f"there is no ranking {name}")
-            title = f"ranking {name}: would be removed" if options.dry_run else f"{name}: removed"
-            print(title, *deleted.plan, sep="\n  ")
-            for warning in deleted.warnings:
-                common.print_stderr(warning)
-    return 0
-
-
 def _manifest(options: Options) -> dict[str, Any]:
-    name = options.ranking_name
+    name = options.name
     valid = {} if options.valid is None else {"valid": options.valid}
     if options.file is None:
         scores = common.parse_pairs(options.score, "--score", form="NODE=NUMBER")
         exclude = dict(each.partition("=")[::2] for each in options.exclude)
-        return {"name": name, "scores": scores, "exclude": exclude, **valid}
+        lists = {"scores": scores, "exclude": exclude}
+        return {"name": name, **{key: each for key, each in lists.items() if each}, **valid}
     if options.score or options.exclude:
         raise InvalidInput("cannot be combined with --score or --exclude", path="--file")
     data = _read(options.file)

@@ -4,15 +4,17 @@ import argparse
 import re
 from collections.abc import Sequence
 from datetime import timedelta
+from functools import partial
+from typing import Any
 
-from warren.cli import common, deploy
+from warren.cli import common, deploy, resources
 from warren.cli.commands import execute, logs, service_traffic
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import service_options, wait_options
 from warren.cli.output import listing
 from warren.cli.output.progress import ProgressLine
-from warren.model import manifest, port_spans
-from warren.model.errors import AlreadyExists, InvalidInput, NotFound
+from warren.model import kinds, manifest, port_spans
+from warren.model.errors import InvalidInput
 from warren.model.proxies import AppProtocol
 from warren.model.services import NetworkMode, Port, PortMode, ServiceSpec
 from warren.model.tasks import Health, Task, TaskState
@@ -25,16 +27,17 @@ _WAITING = (TaskState.PENDING, TaskState.PREPARING, TaskState.STARTING)
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers the `service` commands."""
-    commands = common.add_group(subparsers, "service", "manage services")
+    group = resources.add_group(subparsers, shared, kinds.SERVICE, "manage services")
+    commands = group.commands
     register_lists(commands, shared)
-    parser = common.add_command(commands, shared, "inspect", "show details of services", inspect)
-    parser.add_argument("service", nargs="+", metavar="SERVICE")
-    common.add_stale_option(parser)
+    group.add_inspect(report=_with_tasks)
 
     parser = common.add_command(
         commands, shared, "create", "create a service and wait until it is running", create
     )
     service_options.add_create_options(parser)
+    parser.set_defaults(verb="create")
+    common.add_dry_run_option(parser)
     wait_options.add_wait_options(parser)
 
     parser = common.add_command(
@@ -58,13 +61,12 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         commands, shared, "scale", "set the number of replicas of services", scale
     )
     parser.add_argument("service", nargs="+", metavar="SERVICE=REPLICAS")
+    common.add_dry_run_option(parser)
     wait_options.add_wait_options(parser)
 
     register_restart(commands, shared)
 
-    parser = common.add_command(commands, shared, "rm", "remove services", rm)
-    parser.add_argument("service", nargs="+", metavar="SERVICE")
-    wait_options.add_wait_options(parser)
+    wait_options.add_wait_options(group.add_rm(rm))
 
     service_traffic.register(commands, shared)
     logs.register(commands, shared)
@@ -73,9 +75,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def register_lists(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers `ls` and `ps`, which are also top-level commands."""
-    parser = common.add_command(commands, shared, "ls", "list services", ls)
-    listing.add_options(parser)
-    common.add_stale_option(parser)
+    resources.Group(kinds.SERVICE, commands, shared).add_ls(show, summary=True)
     parser = common.add_command(commands, shared, "ps", "list the tasks of services", ps)
     parser.add_argument(
         "service", nargs="*", metavar="SERVICE", help="services to show (default: all)"
@@ -97,13 +97,6 @@ def register_restart(commands: Subparsers, shared: argparse.ArgumentParser) -> N
         metavar="DURATION",
         help="how long to wait for each service (default: 5m)",
     )
-
-
-def ls(options: Options) -> int:
-    """Lists services."""
-    with common.client(options) as client:
-        views = client.list_services(stale=options.stale, summary=True)
-    return show(options, views)
 
 
 def show(options: Options, views: Sequence[ServiceView]) -> int:
@@ -186,16 +179,10 @@ def show_tasks(options: Options, views: Sequence[ServiceView]) -> int:
     return listing.show(options, data, headers, rows)
 
 
-def inspect(options: Options) -> int:
-    """Prints the details of services, including their tasks."""
+def _with_tasks(view: ServiceView) -> dict[str, Any]:
     from warren.reports import service_reports
 
-    with common.client(options) as client:
-        views = [client.get_service(name, stale=options.stale) for name in options.service]
-    data = [
-        {**service_reports.report(view), "tasks": service_reports.tasks(view)} for view in views
-    ]
-    return common.show_data(options, data if len(data) > 1 else data[0])
+    return {**service_reports.report(view), "tasks": service_reports.tasks(view)}
 
 
 def create(options: Options) -> int:
@@ -204,13 +191,7 @@ def create(options: Options) -> int:
     with common.client(options) as client:
         specs = deploy.parse(manifests)
         for spec, _ in specs:
-            try:
-                client.get_service(spec.name)
-            except NotFound:
-                continue
-            raise AlreadyExists(
-                f"service {spec.name} already exists; use warren service update to change it"
-            )
+            resources.expected_version(options, client, kinds.SERVICE, spec.name)
         return deploy.deploy(options, client, specs)
 
 
@@ -280,14 +261,15 @@ def restart(options: Options) -> int:
     from warren.client import restarts
     from warren.reports import service_reports
 
-    with common.client(options) as client:
+    with common.client(options) as client, common.results(options) as report:
         for name in options.service:
             client.get_service(name)  # Fail on an unknown name before restarting anything.
         for name in options.service:
             if options.dry_run or _has_no_tasks(client.get_service(name)):
                 planned = restarts.request(client, name, dry_run=True)
                 result = "would be restarted" if planned.changed else "unchanged, it has no tasks"
-                common.print_plan(f"{name}: {result}", planned.plan)
+                data = {"name": name, "changed": planned.changed, "plan": list(planned.plan)}
+                report(data, *common.plan_lines(f"{name}: {result}", planned.plan))
                 continue
             with ProgressLine() as progress:
                 view = restarts.restart(
@@ -299,7 +281,7 @@ def restart(options: Options) -> int:
                 )
             status = view.status
             counts = service_reports.task_summary(status.running, status.desired, status.complete)
-            print(f"{name}: restarted, {counts}", flush=True)
+            report({"name": name, "changed": True, "plan": []}, f"{name}: restarted, {counts}")
     return 0
 
 
@@ -309,19 +291,14 @@ def _has_no_tasks(view: ServiceView) -> bool:
 
 def rm(options: Options) -> int:
     """Removes services and waits until their tasks have stopped."""
-    from warren.client import dry_run, waits
+    from warren.client import waits
 
     with common.client(options) as client:
-        for name in options.service:
-            client.get_service(name)
-        for name in options.service:
-            for warning in dry_run.plan_warnings(client.delete_service(name).plan):
-                common.print_stderr(warning)
-        for name in options.service if not options.detach else ():
-            waits.wait_service_gone(client, name, timeout=options.wait_timeout)
-    for name in options.service:
-        print(name)
-    return 0
+        delete = resources.deleter(client, kinds.SERVICE)
+        wait = partial(waits.wait_service_gone, client, timeout=options.wait_timeout)
+        return resources.remove(
+            options, options.names, delete, wait=None if options.detach else wait, done="{name}"
+        )
 
 
 def _message(task: Task) -> str:

@@ -43,15 +43,20 @@ def write(options: Options) -> int:
         return common.show(options, data, ("FILE", "CONTENTS"), rows)
     now = datetime.now(UTC)
     path = Path(options.file or f"warren-support-{now:%Y%m%d-%H%M%S}.tar.gz")
-    common.print_table(("FILE", "CONTENTS"), rows)
+    if options.output == "table":
+        common.print_table(("FILE", "CONTENTS"), rows)
     with common.client(options) as client:
         source = support.Source(client=client, since=options.since, config=config.load())
         created = support.write(path, source, now)
-    print()
-    for name, reason in created.missing.items():
-        print(f"not included: {name}: {reason}")
-    print(
+    return common.show_result(
+        options,
+        {
+            "file": str(created.path),
+            "size_bytes": created.size_bytes,
+            "missing": dict(created.missing),
+        },
+        "",
+        *(f"not included: {name}: {reason}" for name, reason in created.missing.items()),
         f"{created.path}, {cluster_backup.format_size(created.size_bytes)}: review its contents "
-        "before you share it"
+        "before you share it",
     )
-    return 0

@@ -3,12 +3,11 @@
 import argparse
 from datetime import timedelta
 
-from warren.cli import common
+from warren.cli import common, resources
 from warren.cli.commands import access
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.model.accesses import AccessRole
-from warren.model.errors import NotFound
 
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
@@ -37,8 +36,9 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         commands, shared, "ls", "list tokens (their values are not shown)", ls
     )
     listing.add_options(parser, key="id")
-    parser = common.add_command(commands, shared, "revoke", "revoke tokens", revoke)
+    parser = common.add_command(commands, shared, "rm revoke", "revoke tokens", revoke)
     parser.add_argument("token", nargs="+", metavar="ID")
+    common.add_dry_run_option(parser)
 
 
 def create(options: Options) -> int:
@@ -82,8 +82,6 @@ def revoke(options: Options) -> int:
     """Revokes tokens, with effect from the next request."""
     with common.client(options) as client:
         tokens = {each.id for each in client.list_accesses() if each.token_hash}
-        for token in options.token:
-            if token not in tokens:
-                raise NotFound(f"token {token} not found")
-            client.revoke_access(token)
-    return 0
+        return resources.remove_listed(
+            options, "token", options.token, tokens, client.revoke_access, done=""
+        )

@@ -1,15 +1,16 @@
 """`warren volume`: manages persistent volumes."""
 
 import argparse
-from collections.abc import Iterable
+from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
-from warren.cli import common
+from warren.cli import common, deploy, resources
 from warren.cli.commands import volume_backup, volume_driver_check, volume_move
 from warren.cli.common import Options, Subparsers
-from warren.cli.output import listing
-from warren.model.errors import AlreadyExists, FailedPrecondition, NotFound
+from warren.model import kinds
+from warren.model.errors import FailedPrecondition
 from warren.model.manifest import parse_volume
 from warren.model.units import format_bytes_short
 from warren.model.views import VolumeView
@@ -22,32 +23,17 @@ HEADERS = ("NAME", "DRIVER", "NODE", "SIZE", "SHARED", "SERVICES")
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers the `volume` commands."""
-    commands = common.add_group(subparsers, "volume", "manage persistent volumes")
-    parser = common.add_command(commands, shared, "ls", "list volumes", ls)
-    listing.add_options(parser)
-    common.add_stale_option(parser)
-    parser = common.add_command(commands, shared, "inspect", "show details of volumes", inspect)
-    parser.add_argument("volume_name", nargs="+", metavar="VOLUME")
-    common.add_stale_option(parser)
-    parser = common.add_command(commands, shared, "create", "create a volume", create)
-    parser.add_argument("volume_name", metavar="VOLUME")
-    _add_spec_options(parser)
-    parser = common.add_command(commands, shared, "resize", "increase the size of a volume", resize)
-    parser.add_argument("volume_name", metavar="VOLUME")
+    group = resources.add_group(subparsers, shared, kinds.VOLUME, "manage persistent volumes")
+    commands = group.commands
+    group.add_ls(_show)
+    group.add_inspect()
+    group.add_writes(write, _add_spec_options)
+    parser = group.add("resize", "increase the size of a volume", resize)
     parser.add_argument("size", metavar="SIZE", help="new size, such as 20GiB")
     common.add_dry_run_option(parser)
-    parser = common.add_command(
-        commands, shared, "rm", "remove volumes that no service uses, including their data", rm
-    )
-    parser.add_argument("volume_name", nargs="+", metavar="VOLUME")
-    parser = common.add_command(
-        commands,
-        shared,
-        "release",
-        "release a volume from its node; it starts empty on the node of its next task",
-        release,
-    )
-    parser.add_argument("volume_name", metavar="VOLUME")
+    group.add_rm(rm, about=" that no service uses, including their data")
+    summary = "release a volume from its node; it starts empty on the node of its next task"
+    parser = group.add("release", summary, release)
     parser.add_argument(
         "--node",
         metavar="NAME",
@@ -61,16 +47,10 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         help="with --node, use the directory VOLUME.ID on that node in place of the missing data",
     )
     common.add_dry_run_option(parser)
-    parser = common.add_command(
-        commands,
-        shared,
-        "resume",
-        "start the tasks that an interrupted backup or restore has stopped",
-        resume,
-    )
-    parser.add_argument("volume_name", metavar="VOLUME")
+    summary = "start the tasks that an interrupted backup or restore has stopped"
+    parser = group.add("resume", summary, resume)
     common.add_dry_run_option(parser)
-    volume_move.register(commands, shared)
+    volume_move.register(group)
     volume_backup.register(commands, shared)
     volume_driver_check.register(commands, shared)
 
@@ -111,37 +91,25 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
         metavar="KEY=VALUE",
         help="set a label (repeatable)",
     )
-    common.add_dry_run_option(parser)
 
 
-def ls(options: Options) -> int:
-    """Lists volumes."""
-    from warren.reports import volume_reports
-
-    with common.client(options) as client:
-        views = client.list_volumes(stale=options.stale)
-    code = listing.show(
-        options, [volume_reports.report(view) for view in views], HEADERS, rows(views)
-    )
+def _show(options: Options, views: Sequence[VolumeView]) -> int:
+    code = resources.table(kinds.VOLUME, HEADERS, _row)(options, views)
     for view in views:
         if view.data_missing or view.volume.hold is not None or view.volume.scaled_down:
             common.print_stderr(view.trouble)
     return code
 
 
-def rows(views: Iterable[VolumeView]) -> list[tuple[str, ...]]:
-    """Returns one table row per volume, matching `HEADERS`."""
-    return [
-        (
-            view.volume.spec.name,
-            view.volume.spec.driver,
-            _location(view.volume),
-            _size(view),
-            "yes" if view.volume.spec.shared else "no",
-            "being removed" if view.volume.removing else ", ".join(view.services),
-        )
-        for view in views
-    ]
+def _row(view: VolumeView) -> tuple[str, ...]:
+    return (
+        view.volume.spec.name,
+        view.volume.spec.driver,
+        _location(view.volume),
+        _size(view),
+        "yes" if view.volume.spec.shared else "no",
+        "being removed" if view.volume.removing else ", ".join(view.services),
+    )
 
 
 def _size(view: VolumeView) -> str:
@@ -159,32 +127,18 @@ def _location(volume: Volume) -> str:
     return f"{volume.node_name} -> {move.target} ({step})"
 
 
-def inspect(options: Options) -> int:
-    """Prints the details of volumes."""
-    from warren.reports import volume_reports
-
-    with common.client(options) as client:
-        views = [client.get_volume(name, stale=options.stale) for name in options.volume_name]
-    data = [volume_reports.report(view) for view in views]
-    return common.show_data(options, data if len(data) > 1 else data[0])
-
-
-def create(options: Options) -> int:
-    """Creates a volume."""
-    name = options.volume_name
+def write(options: Options) -> int:
+    """Creates a volume, or changes the fields that the options specify."""
+    name = options.name
     spec, fields = parse_volume(manifest(options, name))
     with common.client(options) as client:
-        try:
-            client.get_volume(name, usage=False)
-        except NotFound:
-            applied = client.apply_volume(spec, fields, dry_run=options.dry_run)
-        else:
-            raise AlreadyExists(f"volume {name} already exists")
-    for warning in applied.warnings:
-        common.print_stderr(warning)
-    where = f" on {applied.after.node}" if applied.after.node else ""
-    print(f"{name}: created{where}{' (dry run)' if options.dry_run else ''}")
-    return 0
+        version = resources.expected_version(options, client, kinds.VOLUME, name)
+        applied = client.apply_volume(
+            spec, fields, expected_version=version, dry_run=options.dry_run
+        )
+    where = f" on {applied.after.node}" if applied.after.node and not version else ""
+    line = f"{name}: {deploy.result_status(applied)}{where}{common.dry_run_mark(options)}"
+    return resources.show_change(options, name, applied, line)
 
 
 def manifest(options: Options, name: str) -> dict[str, Any]:
@@ -204,7 +158,7 @@ def manifest(options: Options, name: str) -> dict[str, Any]:
 
 def resize(options: Options) -> int:
     """Changes the option `size`, which the driver applies to a mounted volume at once."""
-    name = options.volume_name
+    name = options.name
     with common.client(options) as client:
         volume = client.get_volume(name, usage=False).volume
         if volume.traits is None or not volume.traits.resizable:
@@ -214,28 +168,26 @@ def resize(options: Options) -> int:
         applied = client.apply_volume(
             spec, ("options",), expected_version=volume.version, dry_run=options.dry_run
         )
-    for warning in applied.warnings:
-        common.print_stderr(warning)
     change = f"{volume.spec.options[SIZE]} -> {options.size}" if applied.changed else "unchanged"
-    print(f"{name}: {change}{' (dry run)' if options.dry_run else ''}")
-    return 0
+    return resources.show_change(
+        options, name, applied, f"{name}: {change}{common.dry_run_mark(options)}"
+    )
 
 
 def rm(options: Options) -> int:
-    """Removes volumes."""
+    """Removes volumes, and waits until their nodes have deleted the data."""
     from warren.client import volumes
 
     with common.client(options) as client:
-        for name in options.volume_name:
-            if not volumes.remove(client, name):
-                raise NotFound(f"volume {name} not found")
-            print(f"{name}: removed")
-    return 0
+        wait = partial(volumes.wait_gone, client, timeout=volumes.REMOVE_TIMEOUT)
+        return resources.remove(
+            options, options.names, resources.deleter(client, kinds.VOLUME), wait=wait
+        )
 
 
 def release(options: Options) -> int:
     """Releases a volume from its node, or assigns it to another node."""
-    name = options.volume_name
+    name = options.name
     with common.client(options) as client:
         before, after = client.release_volume(
             name, options.node, copy=options.copy, dry_run=options.dry_run
@@ -252,19 +204,19 @@ def release(options: Options) -> int:
         kept = "" if after.node_name else ", and starts empty"
     elif before.is_local and before.node_name and before.node_name != after.node_name:
         kept = f"; its data on {before.node_name} remains in {before.directory}"
-    print(f"{name}: {where}{kept}{' (dry run)' if options.dry_run else ''}")
-    return 0
+    data = {"name": name, "changed": before != after, "node": after.node_name}
+    return common.show_result(options, data, f"{name}: {where}{kept}{common.dry_run_mark(options)}")
 
 
 def resume(options: Options) -> int:
     """Ends the hold of a volume."""
     from warren.client import volume_holding
 
-    name = options.volume_name
+    name = options.name
     with common.client(options) as client:
         is_held = volume_holding.find(client, name).is_held
         if is_held and not options.dry_run:
             volume_holding.resume(client, name)
     outcome = "no longer held" if is_held else "not held"
-    print(f"{name}: {outcome}{' (dry run)' if options.dry_run else ''}")
-    return 0
+    line = f"{name}: {outcome}{common.dry_run_mark(options)}"
+    return common.show_result(options, {"name": name, "changed": is_held}, line)

@@ -1,10 +1,10 @@
 """`warren volume move`: moves a local volume and its tasks to another node."""
 
-import argparse
+from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from warren.cli import common
-from warren.cli.common import Options, Subparsers
+from warren.cli import common, resources
+from warren.cli.common import Options
 from warren.model.errors import InvalidInput
 from warren.model.units import format_bytes_short
 from warren.model.volume_moves import VolumeMovePlan
@@ -13,12 +13,9 @@ if TYPE_CHECKING:
     from warren.client import Client
 
 
-def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
+def register(group: resources.Group) -> None:
     """Registers `volume move`."""
-    parser = common.add_command(
-        commands, shared, "move", "move a local volume and its tasks to another node", move
-    )
-    parser.add_argument("volume_name", metavar="VOLUME")
+    parser = group.add("move", "move a local volume and its tasks to another node", move)
     parser.add_argument("node", metavar="NODE", nargs="?", help="node to move the volume to")
     parser.add_argument(
         "--cancel", action="store_true", help="cancel the move; the volume stays where it is"
@@ -31,26 +28,26 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 def move(options: Options) -> int:
     """Starts a move and follows it. An interrupt cancels it."""
-    name = options.volume_name
+    name = options.name
     if options.cancel == bool(options.node):
         raise InvalidInput(f"give either a node to move {name} to, or --cancel")
     with common.client(options) as client:
         if options.cancel:
-            return _cancel(client, name, dry_run=options.dry_run)
+            return _cancel(options, client)
         plan = client.move_volume(name, options.node, dry_run=options.dry_run)
-        print(f"{name}: {_description(plan)}{' (dry run)' if options.dry_run else ''}", flush=True)
+        common.print_text(options, f"{name}: {_description(plan)}{common.dry_run_mark(options)}")
         for warning in plan.warnings:
             common.print_stderr(f"warning: {warning}")
         if plan.id and not options.detach and not options.dry_run:
-            _follow(client, plan)
-    return 0
+            common.print_text(options, _follow(client, plan))
+    return common.show_result(options, {"name": name, **asdict(plan)})
 
 
-def _cancel(client: "Client", name: str, *, dry_run: bool) -> int:
-    changed = client.cancel_volume_move(name, dry_run=dry_run)
+def _cancel(options: Options, client: "Client") -> int:
+    changed = client.cancel_volume_move(options.name, dry_run=options.dry_run)
     outcome = "move canceled" if changed else "is not being moved"
-    print(f"{name}: {outcome}{' (dry run)' if dry_run else ''}")
-    return 0
+    line = f"{options.name}: {outcome}{common.dry_run_mark(options)}"
+    return common.show_result(options, {"name": options.name, "changed": changed}, line)
 
 
 def _description(plan: VolumeMovePlan) -> str:
@@ -64,7 +61,7 @@ def _description(plan: VolumeMovePlan) -> str:
     return f"moving{size} from {plan.source} to {plan.target}{others}{tasks}"
 
 
-def _follow(client: "Client", plan: VolumeMovePlan) -> None:
+def _follow(client: "Client", plan: VolumeMovePlan) -> str:
     from warren.client.readiness import volume_moves
 
     name = plan.volumes[0]
@@ -75,4 +72,4 @@ def _follow(client: "Client", plan: VolumeMovePlan) -> None:
             common.print_stderr(f"{name}: move canceled; the volume stays on {plan.source}")
         raise
     assert volume.move is not None
-    print(f"volume {name} {volume.move.summary}")
+    return f"volume {name} {volume.move.summary}"

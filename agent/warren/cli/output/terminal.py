@@ -5,8 +5,13 @@ reverse the direction of text. They are printed as escape sequences such as `\x1
 and pipes, whose content usually ends up on a terminal. Colors are kept only on a terminal. Bytes
 written to a stream's `buffer` pass unchanged, which is how logs, configs and the output of `exec`
 reach a pipe.
+
+A character that the stream's encoding lacks is escaped too, in the form that JSON accepts.
 """
 
+import codecs
+import io
+import json
 import re
 import sys
 from collections.abc import Iterator
@@ -20,6 +25,7 @@ _ON_TERMINAL = re.compile(rf"(?P<colour>{_COLOR})|(?P<end>\r(?=\n|\Z))|{_CONTROL
 _IN_TEXT = re.compile(_CONTROL)
 _IN_LINE = re.compile(rf"[\t\n]|{_CONTROL}")
 _RESET = "\x1b[0m"
+_UNENCODABLE = "warren-escape"
 
 
 def escape_keeping_colors(text: str) -> str:
@@ -39,6 +45,15 @@ def escaped(text: str) -> str:
 def one_line(text: str) -> str:
     """Escapes tabs and newlines as well, so that the text cannot start another row or column."""
     return _IN_LINE.sub(_escape, text)
+
+
+def can_encode(text: str) -> bool:
+    """Returns whether standard output can represent the text without escapes."""
+    try:
+        text.encode(getattr(sys.stdout, "encoding", None) or "utf-8")
+    except UnicodeEncodeError:
+        return False
+    return True
 
 
 class EscapingStream:
@@ -64,11 +79,20 @@ def unwrap(stream: TextIO) -> TextIO:
 @contextmanager
 def escaping_output() -> Iterator[None]:
     """Escapes all text that is written to standard output and standard error."""
+    codecs.register_error(_UNENCODABLE, _escape_unencodable)
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(errors=_UNENCODABLE)
     with (
         redirect_stdout(cast("TextIO", EscapingStream(sys.stdout))),
         redirect_stderr(cast("TextIO", EscapingStream(sys.stderr))),
     ):
         yield
+
+
+def _escape_unencodable(error: UnicodeError) -> tuple[str, int]:
+    assert isinstance(error, UnicodeEncodeError)
+    return json.dumps(error.object[error.start : error.end])[1:-1], error.end
 
 
 def _on_terminal(found: re.Match[str]) -> str:

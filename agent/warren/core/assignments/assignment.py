@@ -87,7 +87,7 @@ class Assignments:
         """Returns the node's assignment without tasks, peers, services, volumes and routes."""
         node = self.state.nodes.get(node_id)
         if node is None:
-            raise NotFound(f"there is no node {node_id}")
+            raise NotFound(f"node {node_id} not found")
         return Assignment(
             index=self.index,
             spec=self.spec,

@@ -40,7 +40,7 @@ def _find_by_name(state: ClusterState, name: str, needed: Collection[str]) -> Ce
             if why := _blocker(state, each, needed):
                 raise FailedPrecondition(f"{name}: {why}")
             return each
-    raise NotFound(f"there is no certificate for {name}")
+    raise NotFound(f"certificate for {name} not found")
 
 
 def _blocker(state: ClusterState, certificate: Certificate, needed: Collection[str]) -> str:

@@ -81,7 +81,7 @@ def definition_of(state: ClusterState, kind: str) -> CustomResourceDefinition:
         if definitions
         else ""
     )
-    raise NotFound(f"there is no custom resource definition {kind[:100]}{hint}")
+    raise NotFound(f"custom resource definition {kind[:100]} not found{hint}")
 
 
 def resources_of(state: ClusterState, kind: str) -> Mapping[str, CustomResource]:

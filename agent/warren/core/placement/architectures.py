@@ -10,12 +10,10 @@ from dataclasses import dataclass, replace
 from typing import Protocol as TypingProtocol
 
 from warren.core.placement.explanations import format_rejections
+from warren.model.architectures import runnable_on
 from warren.model.nodes import Node
 from warren.model.services import TaskTemplate
 
-_AMD64, _ARM64 = ("amd64", "386"), ("arm64", "arm")
-_COMPATIBLE = {"x86_64": _AMD64, "amd64": _AMD64, "aarch64": _ARM64, "arm64": _ARM64}
-"""The image architectures that each CPU can run, native first. Container runtimes use the same."""
 _ARCH_PROPERTY = "node.arch"
 
 
@@ -73,11 +71,11 @@ def of(template: TaskTemplate) -> tuple[tuple[str, ...], ...]:
 def can_run_together(template: TaskTemplate) -> bool:
     """Returns whether any kind of CPU passes all of the template's filters."""
     needed = [set(each.architectures) for each in filters_for(template)]
-    cpus = [_COMPATIBLE.get(name, (name,)) for names in needed for name in names]
+    cpus = [runnable_on(name) for names in needed for name in names]
     return not needed or any(all(names.intersection(runs) for names in needed) for runs in cpus)
 
 
 def compatible_with(node: Node) -> tuple[str, ...]:
     """Returns the image architectures that the node can run, native first, if they are known."""
     own = node.description.architecture
-    return _COMPATIBLE.get(own, (own,) if own else ())
+    return runnable_on(own)

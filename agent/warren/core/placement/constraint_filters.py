@@ -12,10 +12,10 @@ from typing import Protocol as TypingProtocol
 
 from warren.core.placement.explanations import format_rejections
 from warren.model import node_constraints
+from warren.model.architectures import normalized
 from warren.model.node_constraints import LABEL, VERSIONS, NodeConstraint, Operator
 from warren.model.nodes import Node
 
-_SAME_ARCHITECTURE = {"x86_64": "amd64", "aarch64": "arm64"}
 _SHOWN_MAX = 3
 
 
@@ -129,7 +129,7 @@ def properties(node: Node, name: str) -> tuple[str, ...]:
             return tuple(role.value for role in node.spec.roles)
         case "node.arch":
             architecture = description.architecture
-            usual = _SAME_ARCHITECTURE.get(architecture, architecture)
+            usual = normalized(architecture)
             return tuple(dict.fromkeys(each for each in (usual, architecture) if each))
         case "node.os":
             family = description.os.partition(" ")[0].lower()

@@ -45,7 +45,7 @@ def view(state: ClusterState, name: str) -> RankingView:
     """Returns the view of a ranking, or raises NotFound."""
     found = state.rankings.get(name)
     if found is None:
-        raise NotFound(f"there is no ranking {name}")
+        raise NotFound(f"ranking {name} not found")
     return RankingView(
         spec=found.spec,
         version=found.version,

@@ -25,7 +25,7 @@ def choose(
     """
     volume = state.volumes.get(name)
     if volume is None or volume.removing:
-        raise NotFound(f"there is no volume {name}")
+        raise NotFound(f"volume {name} not found")
     if node and state.node_named(node) is None:
         raise InvalidInput(f"there is no node {node}", path="node")
     if volume.move is not None and volume.move.blocks_tasks:

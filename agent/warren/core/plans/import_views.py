@@ -26,7 +26,7 @@ def view(state: ClusterState, name: str, heard_at: HeardAt = lambda _: None) -> 
     """Returns the view of an import, or raises NotFound."""
     stored = state.imports.get(name)
     if stored is None:
-        raise NotFound(f"there is no import {name}")
+        raise NotFound(f"import {name} not found")
     found = sources.of_import(state, stored.spec)
     serving = sources.serving(found)
     has_local_service = imports.local_service(state, name) is not None

@@ -177,7 +177,7 @@ def secret_view(state: ClusterState, name: str, uses: FileUses) -> SecretView:
     """Returns the view of a secret, or raises NotFound. `uses` must come from the same state."""
     found = state.secrets.get(name)
     if found is None:
-        raise NotFound(f"there is no secret {name}")
+        raise NotFound(f"secret {name} not found")
     return SecretView(
         spec=found.spec,
         version=found.version,
@@ -203,7 +203,7 @@ def config_view(state: ClusterState, name: str, uses: FileUses) -> ConfigView:
     """Returns the view of a config, or raises NotFound."""
     found = state.configs.get(name)
     if found is None:
-        raise NotFound(f"there is no config {name}")
+        raise NotFound(f"config {name} not found")
     return ConfigView(
         spec=found.spec,
         version=found.version,

@@ -128,7 +128,7 @@ def require(state: ClusterState, name: str) -> Volume:
     """Returns the volume, or raises NotFound."""
     volume = state.volumes.get(name)
     if volume is None:
-        raise NotFound(f"there is no volume {name}")
+        raise NotFound(f"volume {name} not found")
     return volume
 
 

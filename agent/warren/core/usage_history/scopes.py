@@ -70,7 +70,7 @@ def of_stack(state: ClusterState, name: str) -> Scope:
     """Returns the scope of the services that are in a stack now. Raises NotFound."""
     services = provenances.services_of_stack(state, name)
     if not services:
-        raise NotFound(f"there is no stack {name}")
+        raise NotFound(f"stack {name} not found")
     return _of_services(state, services)
 
 
@@ -93,7 +93,7 @@ def of_route(state: ClusterState, name: str) -> Scope:
     ids = (each.id for each in routes.all_routes(state))
     route_id = next((each for each in ids if each in (name, f"routes.{name}")), None)
     if route_id is None:
-        raise NotFound(f"there is no route {name}")
+        raise NotFound(f"route {name} not found")
     edges = _ingress_node_ids(state)
     return Scope(
         keys=(route_key(route_id),),

@@ -38,7 +38,7 @@ def view(
     for id_, spec, version in _all_routes(state):
         if name and name in (id_, spec.name):
             return _ViewBuilder(state, now, reports, applied).view(id_, spec, version)
-    raise NotFound(f"there is no route {name}")
+    raise NotFound(f"route {name} not found")
 
 
 def views(

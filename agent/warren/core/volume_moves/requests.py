@@ -74,7 +74,7 @@ def check_space(found: VolumeMovePlan, available: int) -> None:
 def _find(state: ClusterState, name: str, node: str) -> tuple[Volume, Node]:
     volume = state.volumes.get(name)
     if volume is None:
-        raise NotFound(f"there is no volume {name}")
+        raise NotFound(f"volume {name} not found")
     if volume.removing:
         raise FailedPrecondition(f"volume {name} is being removed")
     if not volume.is_local:

@@ -20,18 +20,18 @@ from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime import cri_pb2_grpc
 from warren.drivers.runtime.containerd_calls import NAMESPACE, invoke
+from warren.model.architectures import normalized
 
 _CALL_TIMEOUT = 10.0
 _INDEX_BYTES_MAX = 4 * 2**20
 _EXPIRY = timedelta(hours=1)
 """The expiry of a lease, in case the agent dies before it deletes the lease."""
-_MACHINES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 
 def host_architecture() -> str:
     """Returns this host's architecture in OCI terms, such as `amd64`."""
     machine = platform.machine()
-    return _MACHINES.get(machine, machine)
+    return normalized(machine)
 
 
 def mismatch_message(image: str, platforms: Iterable[str]) -> str:

@@ -103,7 +103,7 @@ class AdmissionPoliciesApi(KindApi):
     ) -> warren_pb2.AdmissionPolicyView:
         state = await self._context.read(stale=request.stale)
         if request.name not in state.admission_policies:
-            raise NotFound(f"there is no admission policy {request.name}")
+            raise NotFound(f"admission policy {request.name} not found")
         policy = state.admission_policies[request.name]
         return (await _views(state, [policy], violations=request.violations))[0]
 

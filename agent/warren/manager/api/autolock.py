@@ -140,7 +140,7 @@ class AutolockApi:
             async with asyncio.timeout(2 * CATCH_UP_TIMEOUT.total_seconds()):
                 await self._unlock_other(manager, request)
         except (WarrenError, TimeoutError) as error:
-            logger.warning("could not unlock %s: %s", manager.name, error or "timed out")
+            logger.warning("could not unlock %s: %s", manager.name, str(error) or "timed out")
 
     async def _view(self, state: ClusterState) -> warren_pb2.AutolockView:
         members = await members_of(self._context, self._query_member)

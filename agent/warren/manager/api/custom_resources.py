@@ -43,7 +43,7 @@ def require_resource(state: ClusterState, kind: str, name: str) -> CustomResourc
     specs.definition_of(state, kind)
     found = state.custom_resources.get(key_of(kind, name))
     if found is None:
-        raise NotFound(f"there is no custom resource {key_of(kind, name)}")
+        raise NotFound(f"custom resource {key_of(kind, name)} not found")
     return found
 
 

@@ -53,6 +53,7 @@ class DeclarationsApi:
 
         Each has a `decider`, and may have a `prepare` that is awaited before it.
         """
+        assert apis.keys() == set(ObjectKind), "the section of a missing kind would be ignored"
         self._context = context
         self._apis = apis
 

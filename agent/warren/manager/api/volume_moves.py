@@ -97,7 +97,7 @@ class VolumeMovesApi:
         ) -> WriteIntent[warren_pb2.CancelVolumeMoveResponse]:
             volume = state.volumes.get(request.name)
             if volume is None:
-                raise NotFound(f"there is no volume {request.name}")
+                raise NotFound(f"volume {request.name} not found")
             return WriteIntent(
                 command=command if volume.is_moving else None,
                 version=volume.version,

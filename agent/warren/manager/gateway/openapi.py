@@ -93,6 +93,8 @@ _MANIFEST: Schema = {
     "description": "returns only the manifest, which PUT accepts unchanged",
     "schema": {"type": "boolean"},
 }
+_STREAMS = ("Logs", "WatchCustomResources")
+"""The methods whose items are streamed. Those of other streaming methods form a page."""
 
 
 def document() -> Schema:
@@ -141,12 +143,14 @@ def _operation(endpoint: RestEndpoint, schemas: dict[str, Schema]) -> Schema:
         parameters.append(_MANIFEST)
         response = {"anyOf": [response, _manifest_schema(put, schemas)]}
     roles = " or ".join(sorted(endpoint.method_info.callers))
-    is_watch = endpoint.method == "WatchCustomResources"
+    is_stream = endpoint.method in _STREAMS
     operation: Schema = {
         "operationId": _operation_id(endpoint),
         "summary": f"{endpoint.method} (requires the role {roles})",
         "parameters": parameters,
-        "responses": _responses(response, streams.LINES) if is_watch else _responses(response),
+        "responses": _responses(response, streams.LINES, streams.EVENTS)
+        if is_stream
+        else _responses(response),
     }
     if endpoint.verb in ("POST", "PUT", "PATCH"):
         body = (
@@ -181,9 +185,10 @@ def _operation_id(endpoint: RestEndpoint) -> str:
     return "_".join((endpoint.verb.lower(), endpoint.method, *words)).replace("-", "_")
 
 
-def _responses(answer: Schema, kind: str = "application/json") -> Schema:
+def _responses(answer: Schema, *kinds: str) -> Schema:
+    content = {kind: {"schema": answer} for kind in kinds or ("application/json",)}
     return {
-        "200": {"description": "done", "content": {kind: {"schema": answer}}},
+        "200": {"description": "done", "content": content},
         "default": {"$ref": "#/components/responses/Refused"},
     }
 
@@ -194,8 +199,11 @@ def _response_schema(endpoint: RestEndpoint, message: Any, schemas: dict[str, Sc
         schemas["ShortService"] = schema_inference.schema_of(ServiceView, lists.short)
         named = ("ServiceInList", "ShortService")
         return _page({"anyOf": [{"$ref": f"#/components/schemas/{name}"} for name in named]})
-    if endpoint.method == "WatchCustomResources":
-        return {**_message(message, schemas), "description": "each line of the stream"}
+    if endpoint.method in _STREAMS:
+        notice = {"type": "object", "required": ["notice"], "properties": {"notice": _SCALARS[str]}}
+        lines = [_message(message, schemas), {"$ref": "#/components/schemas/Error"}]
+        lines += [notice] if endpoint.method == "Logs" else []
+        return {"anyOf": lines, "description": "each line of the stream"}
     if endpoint.is_list or CONTROL.methods_by_name[endpoint.method].server_streaming:
         repeated = [field for field in message.fields if field.is_repeated and endpoint.is_list]
         others = [field for field in message.fields if field.name != "next_page_token"]

@@ -5,9 +5,9 @@ the report function.
 """
 
 from collections.abc import Callable, Mapping
-from dataclasses import fields
+from dataclasses import MISSING, fields
 from datetime import UTC, datetime, timedelta
-from enum import Enum
+from enum import Enum, auto
 from functools import cache
 from itertools import product
 from types import UnionType
@@ -35,10 +35,24 @@ DEPTH = 5
 """The maximum nesting depth of optional values."""
 
 
+class _Form(Enum):
+    """The ways in which samples differ, apart from their depth."""
+
+    FULL = auto()
+    EMPTY = auto()
+    """Scalars are empty, and each enum has its last member."""
+    SUCCEEDED = auto()
+    """Like FULL, with successful runs."""
+    WITHOUT_OPTIONALS = auto()
+    """Lists have an item, but no optional value is present."""
+    DEFAULTS = auto()
+    """The fields from the sample's depth on have their defaults, which some reports omit."""
+
+
 def schema_of(kind: type, report: Callable[[Any], object]) -> Schema:
     """Returns the schema of the report's output for objects of the given type."""
-    found: Schema = _infer(report(_sample(kind, DEPTH, 0)))
-    for depth, form in product(range(DEPTH + 1), (0, 1, 2)):
+    found: Schema = _infer(report(_sample(kind, DEPTH, _Form.FULL)))
+    for depth, form in product(range(DEPTH + 1), _Form):
         try:
             found = _union(found, _infer(report(_sample(kind, depth, form))))
         # The sample lacks something that real objects always have.
@@ -47,38 +61,42 @@ def schema_of(kind: type, report: Callable[[Any], object]) -> Schema:
     return found
 
 
-def _sample(hint: Any, depth: int, form: int) -> Any:
-    """Returns a sample whose optional values are present down to `depth`.
-
-    Form 1 has empty values and the last member of each enum. Form 2 is form 0 with successful runs.
-    """
+def _sample(hint: Any, depth: int, form: _Form) -> Any:
+    """Returns a sample whose optional values are present down to `depth`."""
     if hint is json_objects.JsonObject:
         return json_objects.EMPTY
     if isinstance(hint, NewType):
         return _sample(hint.__supertype__, depth, form)
     if hint in _SCALARS:
-        return _SCALARS[hint][form == 1]
+        return _SCALARS[hint][form is _Form.EMPTY]
     origin, inside = get_origin(hint), get_args(hint)
     if origin is Annotated:
         return _sample(inside[0], depth, form)
     if origin in (Union, UnionType):
         (one,) = (each for each in inside if each is not type(None))
-        return _sample(one, depth - 1, form) if depth else None
+        return (
+            _sample(one, depth - 1, form) if depth and form is not _Form.WITHOUT_OPTIONALS else None
+        )
     if origin is tuple:
         return (_sample(inside[0], depth - 1, form),) if depth else ()
     if origin is Mapping:
         return {"1": _sample(inside[1], depth - 1, form)} if depth else {}
-    if hint is RunState and form == 2:
+    if hint is RunState and form is _Form.SUCCEEDED:
         return RunState.SUCCEEDED
     if issubclass(hint, Enum):
-        return tuple(hint)[-1 if form == 1 else 0]
+        return tuple(hint)[-1 if form is _Form.EMPTY else 0]
     return _object(hint, depth, form)
 
 
-def _object(kind: Any, depth: int, form: int) -> Any:
+def _object(kind: Any, depth: int, form: _Form) -> Any:
     """Returns a sample of a dataclass."""
     hints = _hints(kind)
-    return kind(**{field.name: _sample(hints[field.name], depth, form) for field in fields(kind)})
+    given = [
+        each.name
+        for each in fields(kind)
+        if form is not _Form.DEFAULTS or depth or each.default is each.default_factory is MISSING
+    ]
+    return kind(**{name: _sample(hints[name], depth, form) for name in given})
 
 
 @cache

@@ -44,7 +44,7 @@ def named(state: ClusterState, name: str) -> stack_reports.Stack:
     members = provenances.services_of_stack(state, name)
     stack = stack_reports.Stack(name=name, services=_views(state, members))
     if not name or not (stack.services or _others(state, name)):
-        raise NotFound(f"there is no stack {name}")
+        raise NotFound(f"stack {name} not found")
     return stack
 
 

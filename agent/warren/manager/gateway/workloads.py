@@ -75,14 +75,14 @@ def _jobs(state: ClusterState, _: Mapping[str, str]) -> list[Service]:
 def _job(state: ClusterState, given: Mapping[str, str]) -> job_reports.JobSchedule:
     job = state.services.get(given["name"])
     if job is None or not job.spec.is_job:
-        raise NotFound(f"there is no job {given['name']}")
+        raise NotFound(f"job {given['name']} not found")
     return job_reports.schedule_of(job)
 
 
 def _task(state: ClusterState, given: Mapping[str, str]) -> lists.TaskRow:
     task = state.tasks.get(given["task"])
     if task is None:
-        raise NotFound(f"there is no task {given['task']}, or it is no longer retained")
+        raise NotFound(f"task {given['task']} not found, or it is no longer retained")
     return lists.TaskRow(task, names.node_name(state, task))
 
 

@@ -40,6 +40,7 @@ var kinds = []kind{
 	{name: "config", collection: "configs", valueKeys: []string{"content", "content_base64"}, wait: waitFollowers},
 	{name: "volume", collection: "volumes", hasData: true},
 	{name: "route", collection: "routes", wait: waitRoute},
+	{name: "import", collection: "imports"},
 	{name: "admission_policy", collection: "admission-policies"},
 	{name: "custom_resource_definition", collection: definitions, verbatim: []string{"schema"}},
 	{

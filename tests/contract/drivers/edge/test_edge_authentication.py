@@ -225,7 +225,7 @@ async def test_requests_get_503_while_the_authentication_service_fails(edge):
     assert [(each.status, each.body) for each in answers] == [(503, text)] * 4
     assert other.task == SECOND
     assert problems == {
-        "web.routes[0]": "forward_auth: there is no service oauth2-proxy, so requests get 503"
+        "web.routes[0]": "forward_auth: service oauth2-proxy not found, so requests get 503"
     }
 
 

@@ -199,7 +199,7 @@ async def test_a_route_that_is_left_out_does_not_fall_back_to_an_open_one(edge):
     broken = CaBundle(pem="-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
 
     for bundles, reason in (
-        ({}, "there is no secret ca"),
+        ({}, "secret ca not found"),
         ({"ca": broken}, "HAProxy rejected the route: "),
     ):
         problems = await edge.serve(

@@ -37,7 +37,7 @@ def test_a_policy_is_created_listed_changed_and_removed(warren: Run) -> None:
     assert json.loads(violations.out) == [{"policy": "small", **violation}]
     assert json.loads(inspected.out)["violations"] == [violation]
     assert removed == CliResult(0, "small: removed\n", "")
-    assert twice == CliResult(1, "", "warren: there is no admission policy small\n")
+    assert twice == CliResult(1, "", "warren: admission policy small not found\n")
 
 
 @pytest.mark.parametrize(

@@ -54,7 +54,7 @@ def test_a_certificate_is_renewed_before_it_is_due(warren: Run, manager: InMemor
     ordered = warren("certificate", "renew", "shop.example", "--wait-timeout", "0s")
     neither = warren("certificate", "renew")
 
-    told = "warren: there is no certificate for shop.example\n"
+    told = "warren: certificate for shop.example not found\n"
     assert refused == CliResult(1, "", told)
     assert young == CliResult(0, "", "")
     assert ordered == CliResult(0, "certificate-shop-example: renewal requested\n", "")

@@ -165,7 +165,7 @@ def test_a_dry_run_lists_the_changes_that_the_next_copy_makes(
         (["site", "web:/etc/passwd"], "cannot replace the file /etc/passwd with a directory"),
         (["--chown", "nobody", "site", "web:/srv"], "user nobody not found in /etc/passwd"),
         (["site", "db:/srv"], "task db not found"),
-        (["site", "volume:data/"], "there is no volume data"),
+        (["site", "volume:data/"], "volume data not found"),
         (["site", "./a:b"], "the source or the destination must be TASK:PATH or volume:NAME/PATH"),
         (["web:/a", "web:/b"], "the source or the destination must be local"),
     ],

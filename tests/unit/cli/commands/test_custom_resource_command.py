@@ -81,7 +81,7 @@ def test_a_wrong_name_is_explained(warren: Run, declaration: str) -> None:
     warren("apply", "-f", declaration)
 
     assert warren("custom-resource", "ls", "Databases").err == (
-        "warren: there is no custom resource definition Databases (did you mean database?)\n"
+        "warren: custom resource definition Databases not found (did you mean database?)\n"
     )
     assert warren("custom-resource", "inspect", "orders").err == (
         "warren: 'orders' is not KIND/NAME, such as database/orders\n"

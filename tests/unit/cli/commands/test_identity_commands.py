@@ -25,7 +25,7 @@ def test_a_cluster_without_identities_has_no_ca(warren: Run, manager: InMemoryMa
     assert warren("identity", "ca", "--pem") == CliResult(1, "", f"warren: {NO_CA}\n")
     assert json.loads(warren("identity", "ca", "-o", "json").out)["exists"] is False
     assert warren("identity", "ls", "-q").out == ""
-    assert "there is no service db" in warren("identity", "ls", "db").err
+    assert "service db not found" in warren("identity", "ls", "db").err
 
 
 def test_identities_are_listed_with_the_configured_lifetime(

@@ -11,7 +11,8 @@ from warren.model.images import NO_RESPONSE, ImageFindings
 from warren.model.provenance import Provenance
 from warren.model.services import ServiceSpec
 from warren.model.volumes import MountSpec
-from warren.state import invariants, mounts
+from warren.state import mounts
+from warren.testing import invariants
 
 VOLUME = "shop-web-html-21922d-1"
 HTML = "/var/www/html"

@@ -42,7 +42,7 @@ def test_an_import_is_created_listed_changed_and_removed(
         f"  billing: the name no longer resolves, and {vip} is released",
     ]
     assert removed == CliResult(0, "billing: removed\n", "")
-    assert twice.err == "warren: there is no import billing\n"
+    assert twice.err == "warren: import billing not found\n"
 
 
 def test_wait_fails_with_the_reason_and_keeps_the_import(

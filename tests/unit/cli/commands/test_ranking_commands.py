@@ -50,7 +50,7 @@ def test_a_ranking_is_set_listed_and_removed(warren: Run, manager: InMemoryManag
     assert (inspected["scores"], inspected["services"]) == ({"m2": 9.5}, ["web"])
     assert listed.out.splitlines()[1].split()[:3] == ["power", "1", "2"]
     assert removed == CliResult(0, "power: removed\n", f"web: {missing}\n")
-    assert twice == CliResult(1, "", "warren: there is no ranking power\n")
+    assert twice == CliResult(1, "", "warren: ranking power not found\n")
     assert warned == [f"web: {missing}\n"] * 2
     assert missing in json.dumps(service)
     assert [task.node_id for task in manager.state.tasks.values()] == ["m2"]

@@ -56,7 +56,7 @@ def test_nothing_is_restarted_if_one_service_is_unknown(
 
     ran = warren("restart", "web", "wbe")
 
-    assert ran == CliResult(1, "", "warren: there is no service wbe\n")
+    assert ran == CliResult(1, "", "warren: service wbe not found\n")
     assert "RestartService" not in manager.calls
 
 

@@ -252,7 +252,7 @@ def test_removing_canary_checks_keeps_the_steps(warren: Run, manager: InMemoryMa
         ),
         (["service", "update", "web", "--pin", "::1"], "web.update.pin.sources[0]: '::1' is IPv6"),
         (["service", "update", "web", "--strategy", "x"], "web.update.strategy: 'x' is not one of"),
-        (["service", "update", "nope", "--image", "x"], "there is no service nope"),
+        (["service", "update", "nope", "--image", "x"], "service nope not found"),
         (
             ["service", "update", "web", "--analysis-port", "80"],
             "--analysis-port: requires --analysis-http",
@@ -285,7 +285,7 @@ def test_removing_canary_checks_keeps_the_steps(warren: Run, manager: InMemoryMa
             ["service", "update", "web", "--no-analysis", "--analysis-http", "/"],
             "--no-analysis: cannot be combined with --analysis-* options",
         ),
-        (["service", "history", "nope"], "there is no service nope"),
+        (["service", "history", "nope"], "service nope not found"),
         (["rollout", "status", "web"], "web has no rollout"),
         (["rollout", "promote", "web", "--id", "x"], "web has no rollout"),
     ],

@@ -51,7 +51,7 @@ def test_a_service_references_its_registry_secret(warren: Run, manager: InMemory
     malformed = warren("secret", "rotate", "registry", "--from-literal", MARKER)
     kept = warren("secret", "rm", "registry")
 
-    assert early.err == "warren: web.registry_secret: there is no secret registry\n"
+    assert early.err == "warren: web.registry_secret: secret registry not found\n"
     assert created.code == 0, created.err
     assert yaml.safe_load(shown.out)["registry_secret"] == "registry"
     assert malformed.err.startswith("warren: registry.value: is not valid JSON: ")
@@ -106,13 +106,13 @@ def test_no_command_shows_a_value(warren: Run, manager: InMemoryManager) -> None
     [
         (("secret", "create", "db", "--from-literal", ""), "db.value: must not be empty"),
         (("secret", "create", "db", "--from-file", "/nowhere/x"), "/nowhere/x: cannot read"),
-        (("secret", "rotate", "db", "--from-literal", "x"), "there is no secret db"),
+        (("secret", "rotate", "db", "--from-literal", "x"), "secret db not found"),
         (("secret", "rm", "db"), "secret db not found"),
-        (("config", "cat", "nginx"), "there is no config nginx"),
+        (("config", "cat", "nginx"), "config nginx not found"),
         (("secret", "create", "D", "--from-literal", "x"), "secret.name: 'D' is not a DNS label"),
         (
             ("service", "create", "web", "web:1", "--secret", "db"),
-            "web.secrets[0].name: there is no secret db",
+            "web.secrets[0].name: secret db not found",
         ),
         (
             ("service", "create", "web", "web:1", "--secret", "db,mode=256"),

@@ -63,7 +63,7 @@ def test_an_empty_list_says_what_to_do(warren: Run) -> None:
 @pytest.mark.parametrize(
     ("words", "error"),
     [
-        (("shop",), "there is no service shop"),
+        (("shop",), "service shop not found"),
         (("--window", "0s"), "window: must be between 100ms and 1m"),
         (("--window", "30d"), "window: must be between 100ms and 1m"),
     ],

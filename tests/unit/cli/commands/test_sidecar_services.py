@@ -56,8 +56,8 @@ def put_secret(warren: Run, tmp_path: Path) -> Callable[[str], None]:
         ([TUNNEL | {"health": {}}], "[0].health: requires one of http, tcp, exec"),
         ([TUNNEL | {"ports": [{"target": 80}]}], "[0].ports: "),
         ([TUNNEL | {"security": {"sysctls": {"net.core.somaxconn": "9"}}}], "[0].security.sysctls"),
-        ([TUNNEL | {"secrets": [{"name": "no"}]}], "[0].secrets[0].name: there is no secret no"),
-        ([TUNNEL | {"registry_secret": "no"}], "[0].registry_secret: there is no secret no"),
+        ([TUNNEL | {"secrets": [{"name": "no"}]}], "[0].secrets[0].name: secret no not found"),
+        ([TUNNEL | {"registry_secret": "no"}], "[0].registry_secret: secret no not found"),
         ([TUNNEL | {"mounts": [{"source": "no", "target": "/d"}]}], "[0].mounts[0].source: there"),
         ([TUNNEL | {"mounts": [WORK | {"source": "../x"}]}], "[0].mounts[0].source: '../x' must"),
         (

@@ -8,7 +8,7 @@ from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.samples import some_samples
 from tests.unit.cli.command import CliResult, Run
 
-NO_REQUESTS = "Requests are not counted, because there is no route and no proxy.\n"
+NO_REQUESTS = "Requests are not counted, because route and not found no proxy.\n"
 
 
 def test_each_measured_metric_has_a_row(warren: Run, manager: InMemoryManager) -> None:
@@ -38,4 +38,4 @@ def test_json_names_a_node_that_is_not_connected(warren: Run, manager: InMemoryM
 def test_an_unknown_subject_is_an_error(warren: Run) -> None:
     ran = warren("usage", "--stack", "shop")
 
-    assert (ran.code != 0, "there is no stack shop" in ran.err) == (True, True)
+    assert (ran.code != 0, "stack shop not found" in ran.err) == (True, True)

@@ -52,7 +52,7 @@ def test_an_invalid_mount_is_rejected(warren: Run) -> None:
     unknown = warren("service", "create", "pg", "pg:1", "--mount", "source=data,target=/d")
     wrong = warren("service", "create", "pg", "pg:1", "--mount", "target=/d,tpye=tmpfs")
 
-    assert unknown == CliResult(1, "", "warren: pg.mounts[0].source: there is no volume data\n")
+    assert unknown == CliResult(1, "", "warren: pg.mounts[0].source: volume data not found\n")
     assert wrong == CliResult(
         1, "", "warren: pg.mounts[0].tpye: unknown key (did you mean type?)\n"
     )

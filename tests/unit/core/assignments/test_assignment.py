@@ -181,7 +181,7 @@ def test_is_the_same_in_whatever_order_the_state_is_held() -> None:
 
 
 def test_there_is_none_for_an_unknown_node() -> None:
-    with pytest.raises(NotFound, match=r"^there is no node w9$"):
+    with pytest.raises(NotFound, match=r"^node w9 not found$"):
         assignment.build(replace(ClusterState(), cluster=a_cluster())).of("w9")
 
 

@@ -73,5 +73,5 @@ def test_explains_why_a_certificate_cannot_be_renewed(name: str, email: str, tol
 
 
 def test_a_host_without_a_certificate_is_named() -> None:
-    with pytest.raises(NotFound, match=r"^there is no certificate for shop.exmaple$"):
+    with pytest.raises(NotFound, match=r"^certificate for shop.exmaple not found$"):
         actions.renew(a_cluster(), ("shop.exmaple",), timedelta(), NOW)

@@ -128,7 +128,7 @@ def test_route_modes(route: EdgeRoute, door: RouteMode) -> None:
             a_route(request_headers={"Content-Length": "1"}),
             "request_headers: Content-Length controls message framing and cannot be set",
         ),
-        (replace(a_route(), service="gone"), "there is no service gone"),
+        (replace(a_route(), service="gone"), "service gone not found"),
     ],
 )
 def test_a_route_that_cannot_be_served_says_why(route: EdgeRoute, problem: str) -> None:

@@ -7,10 +7,10 @@ from datetime import datetime
 from warren.core.reconcile import reconcile
 from warren.model.jobs import RunState
 from warren.model.tasks import TaskState
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command, SetTaskStatus
+from warren.testing import invariants
 from warren.testing.builders import a_job, a_node, a_state, at, counting_ids
 
 NEW_ID = counting_ids()

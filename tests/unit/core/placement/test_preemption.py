@@ -21,10 +21,10 @@ from warren.model.services import (
     ServiceMode,
 )
 from warren.model.tasks import DesiredState, Preemption, Task, TaskState
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import AssignTask, Batch, SetPreemption, SetTaskDesired, SetTaskStatus
+from warren.testing import invariants
 from warren.testing.builders import (
     GIB,
     a_mount,

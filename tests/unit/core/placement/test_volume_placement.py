@@ -11,10 +11,10 @@ from warren.model.nodes import Availability, Node, NodeState
 from warren.model.services import MountSpec, Placement, Service, template_of
 from warren.model.tasks import DesiredState, Health, Task, TaskState
 from warren.model.volumes import MountKind, Volume
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import AssignTask, SetTaskStatus
+from warren.testing import invariants
 from warren.testing.builders import (
     a_mount,
     a_node,

@@ -446,7 +446,7 @@ class TestPlan:
         assert services.removal_plan(state, "web", at(0), counting_ids()) == (
             "slot 1  -task on m1",
         )
-        with pytest.raises(NotFound, match=r"^there is no service db$"):
+        with pytest.raises(NotFound, match=r"^service db not found$"):
             services.removal_plan(state, "db", at(0), counting_ids())
 
 

@@ -182,8 +182,8 @@ def test_a_missing_job_is_shown_in_the_plan_and_ends_the_rollout() -> None:
     plan = rollouts.plan_rollout(world.state, "web", NOON)
     world.run()
 
-    assert plan.blocks == ("update.before: there is no job migrate",)
-    assert of(world.state).reason == "update.before: there is no job migrate"
+    assert plan.blocks == ("update.before: job migrate not found",)
+    assert of(world.state).reason == "update.before: job migrate not found"
     assert revisions(world) == [1, 1]
 
 

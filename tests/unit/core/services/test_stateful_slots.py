@@ -15,8 +15,9 @@ from warren.model.services import Placement, SlotOrder
 from warren.model.sidecars import Sidecar
 from warren.model.tasks import Health, Task, TaskState
 from warren.state import commands as c
-from warren.state import invariants, mounts
+from warren.state import mounts
 from warren.state.apply import apply
+from warren.testing import invariants
 from warren.testing.builders import NOON, a_mount, a_node, a_spec, a_state, counting_ids
 
 PER_SLOT = (a_mount(per_slot=True),)

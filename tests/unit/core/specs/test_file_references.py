@@ -74,11 +74,11 @@ def test_a_reference_does_not_stay_at_a_deleted_version() -> None:
     [
         (
             a_spec(secrets=(SecretReference(name="db"), SecretReference(name="x"))),
-            "web.secrets[1].name: there is no secret x",
+            "web.secrets[1].name: secret x not found",
         ),
         (
             a_spec(configs=(ConfigReference(name="db"),)),
-            "web.configs[0].name: there is no config db",
+            "web.configs[0].name: config db not found",
         ),
         (
             spec(version=9),

@@ -136,7 +136,7 @@ def test_rejects_a_volume_at_dev_shm() -> None:
 
 
 def test_rejects_a_missing_volume() -> None:
-    assert refusal(a_pg(a_mount("logs"))) == "pg.mounts[0].source: there is no volume logs"
+    assert refusal(a_pg(a_mount("logs"))) == "pg.mounts[0].source: volume logs not found"
 
 
 def test_rejects_more_tasks_than_writers() -> None:

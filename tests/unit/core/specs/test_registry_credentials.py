@@ -25,7 +25,7 @@ def test_a_missing_secret_is_reported_with_the_field() -> None:
     with pytest.raises(FailedPrecondition) as refused:
         services.check(PULLING, a_state())
 
-    assert str(refused.value) == "web.registry_secret: there is no secret registry"
+    assert str(refused.value) == "web.registry_secret: secret registry not found"
 
 
 def test_a_plaintext_password_is_rejected() -> None:

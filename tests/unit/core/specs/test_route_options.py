@@ -42,7 +42,7 @@ def refusal_of(route):
         ({"tls": "passthrough", "path": "/a"}, ".path: cannot be used with tls passthrough"),
         ({"tls": "passthrough", "users_secret": "ca"}, ".users_secret: cannot be used with tls"),
         ({"tls": "off", "client_ca_secret": "ca"}, ".client_ca_secret: requires tls: auto"),
-        ({"client_ca_secret": "gone"}, ".client_ca_secret: there is no secret gone"),
+        ({"client_ca_secret": "gone"}, ".client_ca_secret: secret gone not found"),
         ({"task_ca_secret": "ca"}, ".task_ca_secret: requires protocol: https"),
         ({"allow_preflight": True}, ".allow_preflight: requires users_secret or forward_auth"),
         ({"forward_auth": {"service": "auth"}}, ".forward_auth.port: is required"),

@@ -69,7 +69,7 @@ def refusal_of(*routes: Any, **more: Any) -> str:
         ),
         (
             {"host": "a.example", "users_secret": "staff"},
-            "web.routes[0].users_secret: there is no secret staff",
+            "web.routes[0].users_secret: secret staff not found",
         ),
         (
             {"host": "a.example", "tls": False, "tls_secret": "users"},
@@ -155,8 +155,8 @@ def object_refusal(**given: Any) -> str:
             {"service": "shop", "redirect": "https://shop.example"},
             "news: requires exactly one of service and redirect",
         ),
-        ({"service": "nobody"}, "news.service: there is no service nobody"),
-        ({"service": "old"}, "news.service: there is no service old"),
+        ({"service": "nobody"}, "news.service: service nobody not found"),
+        ({"service": "old"}, "news.service: service old not found"),
         (
             {"service": "shop", "port": "x"},
             "news.port: service shop has no port x (available: http)",

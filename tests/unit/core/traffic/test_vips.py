@@ -11,10 +11,10 @@ from warren.core.traffic import vips
 from warren.core.views.object_views import service_status
 from warren.model.errors import FailedPrecondition
 from warren.model.services import Service
-from warren.state import invariants
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, CreateTask, Rejected, SetServiceVip
+from warren.testing import invariants
 from warren.testing.builders import a_service, a_spec, a_state, at, counting_ids
 
 

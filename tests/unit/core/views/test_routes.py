@@ -65,7 +65,7 @@ def test_routes_of_services_and_objects_are_shown_with_their_certificates() -> N
     assert redirect.problems == ("no certificate yet", "w1: port 80 is held by nginx")
     assert routes.view(state, "www", at(60), reports) == redirect
     assert routes.view(state, "shop.routes[1]", at(60), reports) == plain
-    with pytest.raises(NotFound, match=r"^there is no route shop$"):
+    with pytest.raises(NotFound, match=r"^route shop not found$"):
         routes.view(state, "shop", at(60), {})
     with pytest.raises(NotFound, match=r"^there is no route $"):
         routes.view(state, "", at(60), {})
@@ -83,7 +83,7 @@ def test_a_route_reports_dependencies_that_were_removed() -> None:
     problems = [view.problems for view in routes.views(state, NOON, {})]
 
     assert problems == [
-        ("there is no edge node", "there is no service gone"),
+        ("there is no edge node", "service gone not found"),
         ("there is no edge node", "service db has no port http"),
     ]
 

@@ -276,7 +276,7 @@ def test_redacts_passwords_in_the_service_and_in_its_tasks() -> None:
 
 
 def test_a_missing_service_has_no_view() -> None:
-    with pytest.raises(NotFound, match=r"^there is no service web$"):
+    with pytest.raises(NotFound, match=r"^service web not found$"):
         object_views.service_view(a_state(), "web", at(0))
 
 

@@ -249,8 +249,8 @@ def test_a_target_that_is_drained_meanwhile_fails_the_move_before_a_task_stops()
             NODES,
             "moving volume data stops 1 of the 1 tasks of service db, whose min_healthy is 1",
         ),
-        ((DATA,), (a_node("w1"),), "node: there is no node w2"),
-        ((), NODES, "there is no volume data"),
+        ((DATA,), (a_node("w1"),), "node: node w2 not found"),
+        ((), NODES, "volume data not found"),
     ],
 )
 def test_an_impossible_move_is_refused_in_one_line(objects: Any, nodes: Any, message: str) -> None:

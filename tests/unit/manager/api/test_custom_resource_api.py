@@ -125,7 +125,7 @@ def test_only_a_foreseeing_dry_run_accepts_an_undefined_kind(client: Client) -> 
         "database/a was not validated: kind database is not defined yet",
     )
     for options in ({"dry_run": True}, {"foresee": True}):
-        with pytest.raises(NotFound, match="there is no custom resource definition database"):
+        with pytest.raises(NotFound, match="custom resource definition database not found"):
             declare(client, None, {"a": 1}, **options)
 
 

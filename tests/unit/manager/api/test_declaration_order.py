@@ -141,5 +141,5 @@ async def test_the_plan_of_a_rollout_knows_a_hook_job_that_is_declared_with_it(w
         alone = await apply(kit, services={"shop": manifests["shop"]}, dry_run=True)
         both = await apply(kit, services={name: manifests[name] for name in order}, dry_run=True)
 
-    assert "there is no job migrate" in str(alone)
-    assert "there is no job migrate" not in str(both)
+    assert "job migrate not found" in str(alone)
+    assert "job migrate not found" not in str(both)

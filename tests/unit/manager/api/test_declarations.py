@@ -2,9 +2,13 @@
 
 import pytest
 from warren.api import convert, warren_pb2
+from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.api.configs import ConfigsApi
+from warren.manager.api.custom_resource_definitions import CustomResourceDefinitionsApi
+from warren.manager.api.custom_resources import CustomResourcesApi
 from warren.manager.api.declarations import DeclarationsApi
+from warren.manager.api.imports import ImportsApi
 from warren.manager.api.nodes import NodesApi
 from warren.manager.api.routes import RoutesApi
 from warren.manager.api.secrets import SecretsApi
@@ -31,7 +35,11 @@ def an_api(kit: Kit, services: ServicesApi | None = None) -> DeclarationsApi:
         ObjectKind.NODE: NodesApi(context),
         ObjectKind.CLUSTER: ClusterApi(context),
         ObjectKind.SERVICE: services or ServicesApi(context),
+        ObjectKind.IMPORT: ImportsApi(context),
         ObjectKind.ROUTE: RoutesApi(context, Sessions()),
+        ObjectKind.CUSTOM_RESOURCE_DEFINITION: CustomResourceDefinitionsApi(context),
+        ObjectKind.CUSTOM_RESOURCE: CustomResourcesApi(context),
+        ObjectKind.ADMISSION_POLICY: AdmissionPoliciesApi(context),
     }
     return DeclarationsApi(context, parts)
 

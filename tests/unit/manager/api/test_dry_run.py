@@ -58,7 +58,7 @@ async def test_a_global_service_may_have_a_volume_that_does_not_exist_yet() -> N
 
 async def test_other_dry_runs_reject_missing_dependencies() -> None:
     async with a_kit() as kit:
-        with pytest.raises(FailedPrecondition, match="there is no secret db"):
+        with pytest.raises(FailedPrecondition, match="secret db not found"):
             await check(kit, STACK, foresee=False)
 
 

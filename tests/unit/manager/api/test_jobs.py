@@ -76,7 +76,7 @@ async def test_reports_why_a_run_cannot_start() -> None:
                 await run(kit, dry_run=dry_run)
         with pytest.raises(FailedPrecondition, match=r"^web is not a job: its mode is replicated$"):
             await run(kit, service="web")
-        with pytest.raises(NotFound, match=r"^there is no service db$"):
+        with pytest.raises(NotFound, match=r"^service db not found$"):
             await run(kit, service="db")
 
 

@@ -54,7 +54,7 @@ async def test_a_secret_that_does_not_exist_is_rejected_at_apply() -> None:
         with pytest.raises(FailedPrecondition) as refused:
             await apply_service(kit, PULLING, *FIELDS)
 
-    assert str(refused.value) == "web.registry_secret: there is no secret registry"
+    assert str(refused.value) == "web.registry_secret: secret registry not found"
 
 
 @pytest.mark.parametrize(

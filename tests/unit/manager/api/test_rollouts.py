@@ -55,7 +55,7 @@ async def test_a_rollout_is_shown_with_what_it_waits_for() -> None:
 async def test_an_unknown_rollout_is_not_found() -> None:
     async with a_kit(a_state(a_service())) as kit:
         api = RolloutsApi(kit.context)
-        with pytest.raises(NotFound, match=r"^there is no service db$"):
+        with pytest.raises(NotFound, match=r"^service db not found$"):
             await api.get_rollout(warren_pb2.GetRolloutRequest(service="db"), ROOT)
         with pytest.raises(NotFound, match=r"^web has no rollout$"):
             await api.get_rollout(warren_pb2.GetRolloutRequest(service="web"), ROOT)

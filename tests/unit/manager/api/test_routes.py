@@ -67,7 +67,7 @@ async def test_a_dry_run_sees_what_is_applied_before_it() -> None:
     new = a_spec("new", ports=PORTS)
     freed = replace(SHOP.spec, routes=())
     async with a_kit(STATE) as kit:
-        with pytest.raises(FailedPrecondition, match=r"^www\.service: there is no service new$"):
+        with pytest.raises(FailedPrecondition, match=r"^www\.service: service new not found$"):
             await apply(kit, host="a.example", service="new", dry_run=True)
         taken = await apply(
             kit, host="shop.example", service="new", dry_run=True, foreseen=(new, freed)

@@ -256,7 +256,7 @@ async def test_shows_versions_and_users() -> None:
             ),
             services=("web",),
         )
-        with pytest.raises(NotFound, match=r"^there is no secret x$"):
+        with pytest.raises(NotFound, match=r"^secret x not found$"):
             await api.get_secret(warren_pb2.GetSecretRequest(name="x"), ROOT)
 
 

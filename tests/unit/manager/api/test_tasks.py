@@ -76,7 +76,7 @@ async def test_unavailable_logs_are_reported_last(kit: Kit) -> None:
 @pytest.mark.parametrize(
     ("request_fields", "kind", "sentence"),
     [
-        ({"service": "api"}, NotFound, "there is no service api"),
+        ({"service": "api"}, NotFound, "service api not found"),
         ({"task": "web.9"}, NotFound, "task web.9 not found"),
         (
             {"task": "web.3"},

@@ -78,5 +78,5 @@ async def test_only_nodes_that_run_the_service_are_queried() -> None:
 
 async def test_an_unknown_service_is_not_found() -> None:
     async with a_kit(STATE) as kit:
-        with pytest.raises(NotFound, match=r"^there is no service api$"):
+        with pytest.raises(NotFound, match=r"^service api not found$"):
             await usage_by_node(UsagesApi(kit.context, Sessions()), "web", "api")

@@ -107,7 +107,7 @@ async def test_sharing_ends_only_when_nobody_needs_it() -> None:
             {"options": {"size": "1"}},
             "data.options.size: is not an option of driver local: it has no options",
         ),
-        ({"node": "w9"}, "data.node: there is no node w9"),
+        ({"node": "w9"}, "data.node: node w9 not found"),
         (
             {"driver": "nfs", "options": {"server": "s", "path": "/p"}, "node": "w1"},
             "data.node: is only valid for driver local: nfs volumes are not bound to a node",
@@ -245,7 +245,7 @@ async def test_the_leader_finishes_new_and_inherited_removals() -> None:
 
 async def test_an_unknown_volume_is_not_found() -> None:
     async with a_kit(a_cluster_state()) as kit:
-        with pytest.raises(NotFound, match=r"^there is no volume data$"):
+        with pytest.raises(NotFound, match=r"^volume data not found$"):
             await view(kit)
 
 

@@ -107,7 +107,7 @@ async def test_a_move_of_a_volume_has_endpoints() -> None:
         drained = await site.ask("POST", "/nodes/m1/drain", {"move_volumes": True})
 
         assert (moved.body["changed"], moved.body["target"]) == (False, "m1")
-        assert refusal(refused) == (400, "InvalidInput", "node: there is no node w9")
+        assert refusal(refused) == (400, "InvalidInput", "node: node w9 not found")
         assert canceled.body == {"changed": False}
         assert drained.body["moving_volumes"] == ["data"]
 
@@ -130,7 +130,7 @@ async def test_actions_and_declarations_have_endpoints() -> None:
 @pytest.mark.parametrize(
     ("verb", "path", "body", "status", "message"),
     [
-        ("GET", "/services/nix", None, 404, "there is no service nix"),
+        ("GET", "/services/nix", None, 404, "service nix not found"),
         ("GET", "/services?limit=0", None, 400, "limit: must be a number from 1 to 1000"),
         ("PATCH", "/services/web", {"replicas": -1}, 400, "web.replicas: -1 is not between 0 and"),
         ("PATCH", "/services/web", {"replica": 1}, 400, "unknown key (did you mean replicas?)"),

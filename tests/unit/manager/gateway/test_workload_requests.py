@@ -61,7 +61,7 @@ async def test_a_stack_without_an_owner_lists_the_objects_that_its_services_use(
 
     objects = (await site.ask("GET", "/stack-objects/shop")).body["items"]
 
-    assert [each["name"] for each in objects] == ["web", "banner", "www"]
+    assert [each["name"] for each in objects] == ["web", "www", "banner"]
 
 
 async def test_a_task_and_a_diff_have_no_registry_password(site: Site) -> None:
@@ -87,10 +87,10 @@ async def test_a_task_and_a_diff_have_no_registry_password(site: Site) -> None:
 async def test_invalid_requests_are_rejected(site: Site) -> None:
     await site.ask("PUT", "/services/web", {"image": "w:1"})
     expected = {
-        "/jobs/web": (404, "there is no job web"),
-        "/stacks/shop": (404, "there is no stack shop"),
+        "/jobs/web": (404, "job web not found"),
+        "/stacks/shop": (404, "stack shop not found"),
         "/stack-objects/": (404, "there is no stack "),
-        "/tasks/web-1-x": (404, "there is no task web-1-x, or it is no longer retained"),
+        "/tasks/web-1-x": (404, "task web-1-x not found, or it is no longer retained"),
         "/services/web/diff?from=1": (400, "to: must be the number of a revision"),
         "/services/web/diff?from=1&to=2": (404, "revision 2 of web is not in the revision history"),
     }

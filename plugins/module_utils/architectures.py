@@ -1,0 +1,1 @@
+../../agent/warren/model/architectures.py
