@@ -1,8 +1,11 @@
 """The synchronous client of the cluster API, used by the CLI and by the Ansible modules.
 
 `connection` decides where to connect, and `contexts` stores endpoints and credentials on the
-control node. `client` makes the calls and fails over between managers. `waits` waits for services
-to converge.
+control node. `client` makes the calls and fails over between managers. The other modules at this
+level are operations of several calls, such as `drains`. Most of their paths are released.
+
+- `calls`: the methods of `Client`, in one mixin for each subject
+- `readiness`: waits until an object has taken effect
 """
 
 import os

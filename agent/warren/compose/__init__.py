@@ -1,1 +1,5 @@
-"""Supports Compose files: `reading` loads a project, and `converting` turns it into manifests."""
+"""Supports Compose files.
+
+- `reading`: loads a project in the same way as Docker Compose
+- `converting`: turns the project into a declaration
+"""

@@ -1,4 +1,7 @@
 """The replicated store: a log that the managers agree on, and the state built from it.
 
-`log.py` defines the interface, `raft/` and `etcd/` implement it, and managers use `store.py`.
+`log.py` defines the interface, and managers use `store.py`.
+
+- `raft`: the default engine
+- `etcd`: the engine that keeps the log in etcd
 """

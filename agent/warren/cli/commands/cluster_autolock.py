@@ -127,6 +127,8 @@ def _read_key(file: str | None, noun: str) -> "Secret":
             text = Path(str(file)).read_text()
         except OSError as error:
             raise InvalidInput(f"cannot read the file: {error.strerror}", path=str(file)) from None
+        except UnicodeDecodeError as error:
+            raise InvalidInput(f"is not {error.encoding} text", path=str(file)) from None
     elif file is None and sys.stdin.isatty():
         text = getpass(f"{noun}: ")
     else:

@@ -1,4 +1,7 @@
-"""Converts a Compose project to manifests, with diagnostics for keys that behave differently."""
+"""Converts a Compose project to manifests, with diagnostics for keys that behave differently.
+
+- `proxies`: replaces a project's reverse proxy with routes
+"""
 
 from warren.compose.converting.diagnostics import Diagnostic as Diagnostic
 from warren.compose.converting.diagnostics import format_note as format_note
