@@ -1,5 +1,6 @@
 """Calls every method as every kind of caller on a real server, and checks the documented table."""
 
+import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
@@ -209,19 +210,25 @@ async def test_removed_and_unknown_callers_may_call_nothing(
 
 
 def table() -> dict[str, set[str]]:
-    """Returns the documented table: for each kind of caller, the methods marked `yes`."""
-    rows = [
-        [cell.strip() for cell in line.strip("|").split("|")]
-        for line in PAGE.read_text().splitlines()
-        if line.startswith(("| `", "| Method"))
-    ]
-    (_, *kinds), *cells = rows
+    """Returns the documented permissions: for each kind of caller, the methods marked `yes`."""
+    groups = {
+        group: {f"Control.{name}" for cell in cells for name in re.findall(r"`(\w+)`", cell)}
+        for group, *cells in zip(*rows("Resource"), strict=True)
+    }
+    (_, *kinds), *cells = rows("Methods")
     return {
         kind: {
-            name.strip(" `")
+            name
             for names, *answers in cells
             if answers[number] == "yes"
-            for name in names.split(",")
+            for name in groups.get(names) or (each.strip(" `") for each in names.split(","))
         }
         for number, kind in enumerate(kinds)
     }
+
+
+def rows(first_heading: str) -> list[list[str]]:
+    """Returns the cells of one table of the page, starting with its headings."""
+    text = PAGE.read_text()
+    headings, _, *lines = text[text.index(f"| {first_heading} |") :].split("\n\n")[0].splitlines()
+    return [[cell.strip() for cell in line.strip("|").split("|")] for line in (headings, *lines)]
