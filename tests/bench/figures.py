@@ -1,7 +1,8 @@
 """Stores benchmark results in docs/reference/benchmarks.json, and renders the page beside it.
 
 A benchmark calls `record(name, who, values)`. The title, target and command of each result are
-defined only in the JSON file.
+defined only in the JSON file. The page shows the results that name a `section`, without their
+targets. Targets and misses appear only on the terminal.
 
     python -m tests.bench.figures    regenerate docs/reference/benchmarks.md
 """
@@ -23,7 +24,7 @@ PAGE = DOCS / "reference/benchmarks.md"
 
 WARREN, SWARM = "Warren", "Swarm"
 PROXIES = "HTTP, beside other proxies"
-"""The group whose table has one column per proxy."""
+"""The group of the results of `make bench-edge`."""
 MARKS = ("", *(f" {digit}" for digit in "¹²³⁴⁵⁶⁷⁸⁹"))
 """The footnote marks for values, by machine index."""
 
@@ -48,6 +49,8 @@ class Figure:
     machine: int = 0
     """The index of the machine that produced the values."""
     command: str
+    section: str = ""
+    """The table of the page that shows the result. If it is empty, the page omits the result."""
 
     @property
     def label(self) -> str:
@@ -121,9 +124,11 @@ def record(name: str, who: str, values: Iterable[float], *, busy: bool = False) 
 def offer(name: str, *values: float) -> None:
     """Records Warren's result if `WARREN_RECORD` is set, as by `make bench-components`.
 
-    The name is checked in every run, so that a wrong one does not wait for the next recording.
+    Every run checks the name, and prints the result next to its target if it has one.
     """
-    read().named(name)
+    row = replace(read().named(name), values={WARREN: tuple(map(short, values))})
+    if row.target:
+        print(f"{row.label}: {_noted(row, WARREN)} (target {_target(row)})", flush=True)
     if os.environ.get("WARREN_RECORD"):
         record(name, WARREN, values)
 
@@ -214,15 +219,9 @@ def _entry(row: Figure) -> dict[str, object]:
 
 def render(figures: Figures, page: str) -> str:
     """Returns the page with each section from `<!-- figures: … -->` to `<!-- end -->` rewritten."""
-    compared = [row for row in figures.rows if row.group == figures.rows[0].group]
-    proxies = [row for row in figures.rows if row.group == PROXIES]
-    others = [row for row in figures.rows if row.group not in (figures.rows[0].group, PROXIES)]
-    places = {
-        "machines": _machines(figures.machines),
-        "compared": _compared(compared),
-        "proxies": _proxies(proxies),
-        "others": _others(others),
-    }
+    places = {"machines": _machines(figures.machines)}
+    for section in dict.fromkeys(row.section for row in figures.rows if row.section):
+        places[section] = _section([row for row in figures.rows if row.section == section])
     for name, text in places.items():
         mark = f"<!-- figures: {name} -->"
         pattern = re.compile(re.escape(mark) + r"\n.*?<!-- end -->", re.DOTALL)
@@ -235,27 +234,14 @@ def render(figures: Figures, page: str) -> str:
 def _machines(machines: Sequence[str]) -> str:
     first, *others = machines
     marked = [f"{mark.strip()} {text}" for mark, text in zip(MARKS[1:], others, strict=False)]
-    return "\n\n".join([f"**Default machine**: {first}", *marked])
+    return "\n\n".join([f"Machine: {first}.", *marked])
 
 
-def _compared(rows: Iterable[Figure]) -> str:
-    lines = [
-        "| Benchmark | Target | Warren | Swarm | Ratio | Command |",
-        "|---|---|---|---|---|---|",
-    ]
-    for row in rows:
-        ratio = f"{row.ratio:.1f}" if row.ratio else ""
-        cells = (row.label, _target(row), _value(row, WARREN), _value(row, SWARM), ratio)
-        lines.append(_line(*cells, f"`{row.command}`"))
-    return "\n".join(lines)
-
-
-def _proxies(rows: Sequence[Figure]) -> str:
+def _section(rows: Sequence[Figure]) -> str:
     names = _measured(rows)
-    lines = [_line("Benchmark", "Target", *names, "Command"), "|---" * (len(names) + 3) + "|"]
+    lines = [_line("Benchmark", *names, "Command"), "|---" * (len(names) + 2) + "|"]
     for row in rows:
-        cells = (_value(row, who) for who in names)
-        lines.append(_line(row.label, _target(row), *cells, f"`{row.command}`"))
+        lines.append(_line(row.label, *(_value(row, who) for who in names), f"`{row.command}`"))
     return "\n".join(lines)
 
 
@@ -264,25 +250,12 @@ def _measured(rows: Iterable[Figure]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(who for row in rows for who in row.values))
 
 
-def _others(rows: Iterable[Figure]) -> str:
-    lines = ["| Benchmark | Target | Result | Command |", "|---|---|---|---|"]
-    group = ""
-    for row in rows:
-        if row.group != group:
-            group = row.group
-            lines.append(_line(f"**{group}**", "", "", ""))
-        lines.append(_line(row.label, _target(row), _value(row, WARREN), f"`{row.command}`"))
-    return "\n".join(lines)
-
-
 def _target(row: Figure) -> str:
     return quantity(row.target, f"\N{MULTIPLICATION SIGN} {SWARM}" if row.relative else row.unit)
 
 
 def _value(row: Figure, who: str) -> str:
     text = row.shown(who)
-    if who == WARREN and row.missed:
-        text = f"**{text}**"
     return text + MARKS[row.machine] if text else ""
 
 

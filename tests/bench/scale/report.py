@@ -51,6 +51,8 @@ class Row:
     """The upper limit at 1,000 nodes, which smaller clusters must also meet."""
     label: str = ""
     """The row's name in the plot. Rows without one are not plotted."""
+    on_page: bool = True
+    """False if only the terminal shows the row."""
 
 
 def _of_step(step: str, name: str = "seconds") -> Callable[[Results], float | None]:
@@ -78,7 +80,13 @@ def _of_all_steps(
 ROWS = [
     Row("Healthy nodes declared down, in all steps", _of_all_steps("nodes_down", sum), "", 0),
     Row("Tasks lost, in all steps", _of_all_steps("tasks_lost", sum), "", 0),
-    Row("Event loop holds above 100 ms, in all steps", _of_all_steps("long_holds", sum), "", 0),
+    Row(
+        "Event loop holds above 100 ms, in all steps",
+        _of_all_steps("long_holds", sum),
+        "",
+        0,
+        on_page=False,
+    ),
     Row("All nodes connect", _of_step("connect"), "s", 15, "All nodes connect"),
     Row("Leader killed, until all nodes have sessions", _of_step("kill"), "s", 15, "Leader killed"),
     Row("Deploy 10 tasks per node, until running", _of_step("tasks"), "s", 60, "Deploy all tasks"),
@@ -90,9 +98,27 @@ ROWS = [
         "MB",
         300,
     ),
-    Row("A write that concerns no node: latency", _of_step("write", "latency_ms"), "ms", 10),
-    Row("A write that concerns no node: CPU time", _of_step("write", "cpu_ms"), "ms", 10),
-    Row("One endpoint changes: data sent", _of_step("endpoint", "kb_per_change"), "KB", 200),
+    Row(
+        "A write that concerns no node: latency",
+        _of_step("write", "latency_ms"),
+        "ms",
+        10,
+        on_page=False,
+    ),
+    Row(
+        "A write that concerns no node: CPU time",
+        _of_step("write", "cpu_ms"),
+        "ms",
+        10,
+        on_page=False,
+    ),
+    Row(
+        "One endpoint changes: data sent",
+        _of_step("endpoint", "kb_per_change"),
+        "KB",
+        200,
+        on_page=False,
+    ),
     Row(
         "One endpoint changes: until all nodes have it",
         _of_step("endpoint"),
@@ -113,7 +139,9 @@ ROWS = [
     Row("Rolling update of 100 replicas, ten at a time", _of_step("rollout")),
     Row("Mesh check", _of_step("mesh")),
     Row("Cluster settings change, until all nodes have them", _of_step("settings")),
-    Row("One node is silent, until its tasks run elsewhere", _of_step("node-silent")),
+    Row(
+        "One node is silent, until its tasks run elsewhere", _of_step("node-silent"), on_page=False
+    ),
     Row("4 % of the nodes are silent, until their tasks run elsewhere", _of_step("rack-silent")),
     Row("Half of the nodes return after 15 s, until all are ready", _of_step("half-silent")),
 ]
@@ -124,20 +152,6 @@ MOVE_ROWS = [
     Row("Move to Raft, until all nodes have sessions", _of_step("move-to-raft")),
 ]
 """The rows that only the run with etcd measures."""
-
-
-_COMMON_COLUMNS = {
-    "nodes_down": "Nodes down",
-    "tasks_lost": "Tasks lost",
-    "leader_cpu_seconds": "CPU time (s)",
-    "leader_peak_mb": "Peak memory (MB)",
-    "sent_mb": "Sent (MB)",
-    "sent_messages": "Messages",
-    "full_assignments": "Full assignments",
-    "longest_round_trip_seconds": "Slowest heartbeat (s)",
-    "long_holds": "Holds above 100 ms",
-}
-_EXPECTED_ZERO = ("nodes_down", "tasks_lost", "long_holds")
 
 
 def read(docs: Path = DIRECTORY) -> Record:
@@ -157,7 +171,8 @@ def outdated_files(docs: Path = DIRECTORY) -> list[str]:
     ]
 
 
-def main_table(record: Record) -> str:
+def main_table(record: Record, *, for_page: bool = False) -> str:
+    """Returns the results by size. The terminal also gets the targets, with misses in bold."""
     columns = {f"{n:,} nodes": (record.of_size(n), ROWS) for n in record.sizes}
     rows = ROWS
     if (etcd := record.etcd) is not None:
@@ -165,13 +180,16 @@ def main_table(record: Record) -> str:
         columns |= {f"{n:,} nodes on etcd": (etcd.of_size(n), rows) for n in etcd.sizes}
     lines = [["Measurement", *columns, f"Target at {TARGET_NODES:,}"]]
     for row in rows:
+        if for_page and not row.on_page:
+            continue
+        target = None if for_page else row.target
         cells = (
-            _cell(row.value(results), row.unit, row.target) if row in measured else "n/a"
+            _cell(row.value(results), row.unit, target) if row in measured else "n/a"
             for results, measured in columns.values()
         )
-        target = "" if row.target is None else figures.quantity([row.target], row.unit)
-        lines.append([row.title, *cells, target])
-    return _table(lines)
+        shown_target = "" if target is None else figures.quantity([target], row.unit)
+        lines.append([row.title, *cells, shown_target])
+    return _table([line[:-1] for line in lines] if for_page else lines)
 
 
 def _files(record: Record, docs: Path) -> dict[str, str]:
@@ -202,11 +220,8 @@ def _render_page(record: Record, page: str) -> str:
     """Returns the page with each section from `<!-- figures: … -->` to `<!-- end -->` rewritten."""
     etcd = f"\nMachine for etcd: {record.etcd.machine}." if record.etcd else ""
     sections = {
-        "results": f"Machine: {record.machine}.{etcd} Values that miss their target are bold.\n\n"
-        + main_table(record),
+        "results": f"Machine: {record.machine}.{etcd}\n\n{main_table(record, for_page=True)}",
         "plot": f"![Durations by the number of nodes, on logarithmic axes]({PLOT})",
-        "steps": f"The leader's costs in each step with {record.sizes[-1]:,} nodes:\n\n"
-        + _steps_table(record.of_size(record.sizes[-1])),
     }
     for name, text in sections.items():
         mark = f"<!-- figures: {name} -->"
@@ -215,19 +230,6 @@ def _render_page(record: Record, page: str) -> str:
         if found != 1:
             raise ValueError(f"{PAGE} has {found} sections {mark} … <!-- end -->, expected 1")
     return page
-
-
-def _steps_table(results: Results) -> str:
-    lines = [["Step", *_COMMON_COLUMNS.values()]]
-    for result in results:
-        cells = (
-            _cell(result.common[name], "", 0 if name in _EXPECTED_ZERO else None)
-            if name in result.common
-            else ""
-            for name in _COMMON_COLUMNS
-        )
-        lines.append([f"`{result.step}`" + (" **failed**" if result.failure else ""), *cells])
-    return _table(lines)
 
 
 def _cell(value: float | None, unit: str, target: float | None) -> str:

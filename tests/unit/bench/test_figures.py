@@ -16,6 +16,7 @@ START = Figure(
     target=(0.25,),
     values={"Warren": (0.3, 0.4), "Swarm": (0.6, 0.9)},
     command="make bench",
+    section="swarm",
 )
 WRITES = Figure(
     group="Log",
@@ -26,6 +27,7 @@ WRITES = Figure(
     values={"Warren": (8350,)},
     machine=1,
     command="python -m tests.bench.raft_store",
+    section="others",
 )
 ROUTED = Figure(
     group=figures.PROXIES,
@@ -43,10 +45,8 @@ PAGE = """# Benchmarks
 <!-- figures: machines -->
 <!-- end -->
 Words.
-<!-- figures: compared -->
+<!-- figures: swarm -->
 old
-<!-- end -->
-<!-- figures: proxies -->
 <!-- end -->
 <!-- figures: others -->
 <!-- end -->
@@ -54,32 +54,28 @@ More words.
 """
 
 
-def test_a_page_gets_the_results_and_keeps_its_own_text() -> None:
+def test_a_page_gets_the_results_of_its_sections_without_targets_and_keeps_its_own_text() -> None:
+    rows = (START, ROUTED, WRITES, replace(DIRECT, section="others"))
+
     assert (
-        figures.render(replace(BOTH, rows=(START, ROUTED, DIRECT, WRITES)), PAGE)
+        figures.render(replace(BOTH, rows=rows), PAGE)
         == """# Benchmarks
 <!-- figures: machines -->
-**Default machine**: two cores
+Machine: two cores.
 
 ¹ an old one
 <!-- end -->
 Words.
-<!-- figures: compared -->
-| Benchmark | Target | Warren | Swarm | Ratio | Command |
-|---|---|---|---|---|---|
-| one replica | 0.25 s | **0.3, 0.4 s** | 0.6, 0.9 s | 2.0 | `make bench` |
-<!-- end -->
-<!-- figures: proxies -->
-| Benchmark | Target | Warren | nginx | direct | Command |
-|---|---|---|---|---|---|
-| processor time | 45 µs | **50 µs** | 30 µs | | `make bench-edge` |
-| round trip | | | | 1 | `make bench-edge` |
+<!-- figures: swarm -->
+| Benchmark | Warren | Swarm | Command |
+|---|---|---|---|
+| one replica | 0.3, 0.4 s | 0.6, 0.9 s | `make bench` |
 <!-- end -->
 <!-- figures: others -->
-| Benchmark | Target | Result | Command |
+| Benchmark | Warren | direct | Command |
 |---|---|---|---|
-| **Log** | | | |
-| writes | 1,500 /s | 8,350 /s ¹ | `python -m tests.bench.raft_store` |
+| writes | 8,350 /s ¹ | | `python -m tests.bench.raft_store` |
+| round trip | | 1 | `make bench-edge` |
 <!-- end -->
 More words.
 """
@@ -89,7 +85,7 @@ More words.
 def test_the_page_shows_the_title_instead_of_the_name() -> None:
     titled = replace(BOTH, rows=(replace(START, title="Start one replica"),))
 
-    assert "\n| Start one replica | 0.25 s |" in figures.render(titled, PAGE)
+    assert "\n| Start one replica | 0.3, 0.4 s |" in figures.render(titled, PAGE)
 
 
 def test_rendering_again_changes_nothing() -> None:
@@ -165,6 +161,17 @@ def test_a_terminal_gets_a_table() -> None:
         "one replica  0.25 s    0.3, 0.4 s !  0.6, 0.9 s  2.0",
         "writes       1,500 /s  8,350 /s",
     ]
+
+
+def test_an_offered_result_is_printed_with_its_target(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.delenv("WARREN_RECORD", raising=False)
+    monkeypatch.setattr(figures, "read", lambda: BOTH)
+
+    figures.offer("writes", 1400.4)
+
+    assert capsys.readouterr().out == "writes: 1,400 /s ! (target 1,500 /s)\n"
 
 
 def test_a_terminal_gets_a_column_for_each_proxy() -> None:

@@ -8,9 +8,7 @@ import pytest
 from tests.bench.scale import plot, report, workload
 from tests.bench.scale.results import StepResult
 
-MARKERS = "".join(
-    f"<!-- figures: {name} -->\n<!-- end -->\n" for name in ("results", "plot", "steps")
-)
+MARKERS = "".join(f"<!-- figures: {name} -->\n<!-- end -->\n" for name in ("results", "plot"))
 UNDAMAGED = {"nodes_down": 0, "tasks_lost": 0}
 
 
@@ -65,8 +63,17 @@ def test_the_results_on_etcd_are_stored_and_shown_beside_those_on_raft(tmp_path:
 
     lines = (tmp_path / report.PAGE).read_text().splitlines()
     assert report.read(tmp_path) == record
-    assert "| All nodes connect | 1 s | 9 s | 8 s | 15 s |" in lines
-    assert "| Move to Raft: longest write pause | n/a | n/a | **6 s** | 5 s |" in lines
+    assert "| All nodes connect | 1 s | 9 s | 8 s |" in lines
+    assert "| Move to Raft: longest write pause | n/a | n/a | 6 s |" in lines
+
+
+def test_only_the_terminal_shows_targets_and_internal_rows() -> None:
+    record = report.Record(machine="test", results=[connected(1000, 16)])
+
+    terminal, page = report.main_table(record), report.main_table(record, for_page=True)
+
+    for text in ("Target", "**16 s**", "Event loop holds"):
+        assert (text in terminal, text in page) == (True, False)
 
 
 def test_the_plot_has_logarithmic_axes_and_omits_failed_steps() -> None:
