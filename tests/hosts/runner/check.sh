@@ -1,6 +1,6 @@
 #!/bin/bash
 # Usage: tests/hosts/runner/check.sh IMAGE
-# Installs Warren on this machine with the README's commands, serves a route, and removes Warren
+# Installs Warren on this machine with the documented commands, serves a route, and removes Warren
 # again. A Docker container runs all the while, and must not be affected.
 #
 # Run it only on a disposable machine, such as a CI runner, as a user with passwordless sudo and
@@ -54,7 +54,7 @@ docker run --detach --name bystander --publish 8099:8080 --entrypoint /bin/busyb
 expect_page docker "http://$address:8099/"
 docker_state > "$work/docker.before"
 
-step "Run the README's commands"
+step "Run the documented commands"
 mkdir -p inventory/mine
 cat > inventory/mine/hosts.yml <<END
 warren_managers:
@@ -68,8 +68,11 @@ warren_workers: {hosts: {runner: {}}}
 warren_edges: {hosts: {runner: {}}}
 END
 # shellcheck disable=SC2016 # the backticks are Markdown
-sed -n '/^## Install with playbooks$/,/^```$/p' README.md | sed '1,/^```sh$/d; $d' > "$work/install.sh"
-grep -q site.yml "$work/install.sh" || fail "found no commands under 'Install with playbooks' in README.md"
+sed -n '/^## Install in a checkout$/,/^```$/p' docs/install/control-node.md |
+  sed '1,/^```sh$/d; $d' > "$work/install.sh"
+grep -q 'pip install' "$work/install.sh" || fail "found no commands under 'Install in a checkout'"
+grep '^ansible-playbook .* warren.core.site ' README.md >> "$work/install.sh" ||
+  fail "found no command that runs warren.core.site in README.md"
 # shellcheck disable=SC1091 # the commands activate a virtual environment, which later steps need
 . "$work/install.sh"
 [[ -L /opt/warren/runtime ]] || fail "the portable runtime is not installed"
