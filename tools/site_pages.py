@@ -105,4 +105,5 @@ def _linked(body: str) -> str:
     """Fixes antsibull-docs links, which assume a site that hosts all collections."""
     body = body.replace("../../warren/core/", "").replace('.rst"', '.html"')
     body = body.replace(".rst#", ".html#")
-    return re.sub(r'href="(?!warren_|http|#)([a-z_]+_module\.html)', rf'href="{BUILTIN}\1', body)
+    builtin = r'href="(?!warren_|http|#)((?:[a-z_]+_module|sudo_become)\.html)'
+    return re.sub(builtin, rf'href="{BUILTIN}\1', body)
