@@ -22,11 +22,11 @@ def test_an_import_is_kept(call: Call, manager: InMemoryManager) -> None:
     assert [each["changed"] for each in played.results[:5]] == [True, True, False, False, True]
     assert planned["diff"] == created["diff"]
     assert created["diff"]["after"] == "name: billing\nfrom: [west]\n"
-    assert created["diff"]["prepared"] == "billing: there is no peering west\n"
+    assert created["diff"]["prepared"] == "billing: peering west not found\n"
     assert info["imports"] == [again["imported"]] == [created["imported"]]
     assert removed["diff"]["before"] == "name: billing\n"
-    assert applied["summary"][1] == "import web: changed, there is no peering west"
+    assert applied["summary"][1] == "import web: changed, peering west not found"
     assert applied["imports"][0]["imported"]["vip"] == applied["services"][0]["service"]["vip"]
     assert waited["error"] == "WaitFailed"
-    assert waited["msg"] == "no peer serves import web after 0s: there is no peering west"
+    assert waited["msg"] == "no peer serves import web after 0s: peering west not found"
     assert list(manager.state.imports) == ["web"]

@@ -90,7 +90,7 @@ class DryRun(Observer):
             return  # A dependency or a deadline for the promotion has ended the rollout.
         if self._has_ended and any("must succeed" in line for line in self._lines):
             return  # The hook has had no node.
-        if any("(now: " in line or "there is no job" in line for line in self._lines):
+        if any("(now: " in line or re.search(r"job \S+ not found", line) for line in self._lines):
             return  # The plan says that a dependency is not met, or that a hook is missing.
         self._cluster.counts["dry runs compared"] += 1
         # Only the plan of a node lists the starts of several services.

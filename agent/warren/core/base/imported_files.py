@@ -205,7 +205,7 @@ def _unavailable_reason(state: ClusterState, found: Versioned, file: ExportedFil
     peer = found.spec.from_
     peering = state.peerings.get(peer)
     if peering is None:
-        return f"there is no peering {peer}"
+        return f"peering {peer} not found"
     if peering.spec.paused:
         return f"the peering with {peer} is paused"
     if peering.catalog is None:

@@ -25,7 +25,7 @@ def route_problem(state: ClusterState, route: Route, now: datetime) -> str:
     certificate = state.certificates.get(name)
     facts = certificate.facts if certificate is not None else None
     if route.tls_secret and route.tls_secret not in state.secrets:
-        return f"there is no secret {route.tls_secret}"
+        return f"secret {route.tls_secret} not found"
     reason = _reason(state, certificate) if certificate is not None else ""
     if certificate is None and not route.tls_secret and not route.tls_from:
         reason = orders.order_blocker(state, route.host)

@@ -202,7 +202,7 @@ def _plan_route(
     endpoints = failover.endpoints(traffic, edge_route.target) if traffic is not None else ()
     return replace(
         part,
-        problem=part.problem if traffic else f"there is no service {edge_route.service}",
+        problem=part.problem if traffic else f"service {edge_route.service} not found",
         pools=_pools(site.name, edge_route.target, endpoints, before, room=_room(traffic)),
         trial=_traffic_split(edge_route.service, endpoints),
         is_waiting=not endpoints,
@@ -233,7 +233,7 @@ def _room(traffic: ServiceTraffic | None) -> int:
 def _missing_ca(edge_route: EdgeRoute, secrets: EdgeSecretValues) -> str:
     for name in edge_route.route.ca_secrets:
         if name not in secrets.ca_bundles:
-            return secrets.problems.get(name, f"there is no secret {name}")
+            return secrets.problems.get(name, f"secret {name} not found")
     return ""
 
 
@@ -245,7 +245,7 @@ def _auth_backend(
         return "", ""
     traffic, result = services.get(auth.service), "so requests get 503"
     if traffic is None:
-        return "", f"forward_auth: there is no service {auth.service}, {result}"
+        return "", f"forward_auth: service {auth.service} not found, {result}"
     if not traffic.vip or all(port.target != auth.port for port in traffic.ports):
         return traffic.vip, f"forward_auth: service {auth.service} has no port {auth.port}"
     if not failover.endpoints(traffic, auth.port):

@@ -63,7 +63,7 @@ def problems(state: ClusterState, route: Route, service: str) -> Iterator[str]:
         return
     for name in route.tls_export_to:
         if name not in state.peerings:
-            yield f"tls_export_to: there is no peering {name}"
+            yield f"tls_export_to: peering {name} not found"
     if route.tls_from:
         if problem := _import_problem(state, route):
             yield f"tls_from: {problem}"
@@ -81,7 +81,7 @@ def _import_problem(state: ClusterState, route: Route) -> str:
         return conflict
     peering = state.peerings.get(name)
     if peering is None:
-        return f"there is no peering {name}"
+        return f"peering {name} not found"
     catalog = peering.catalog
     if catalog is None:
         return f"{name} has not connected yet"

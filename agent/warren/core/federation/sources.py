@@ -56,7 +56,7 @@ def _is_alive(state: ClusterState, node_id: str) -> bool:
 def _source(state: ClusterState, name: str, service: str) -> Source:
     peering = state.peerings.get(name)
     if peering is None:
-        return Source(name=name, problem=f"there is no peering {name}")
+        return Source(name=name, problem=f"peering {name} not found")
     if peering.catalog is None:
         return Source(name=name, problem=f"{name} has not connected yet")
     exported = peering.catalog.service(service)

@@ -27,7 +27,7 @@ def choose(
     if volume is None or volume.removing:
         raise NotFound(f"volume {name} not found")
     if node and state.node_named(node) is None:
-        raise InvalidInput(f"there is no node {node}", path="node")
+        raise InvalidInput(f"node {node} not found", path="node")
     if volume.move is not None and volume.move.blocks_tasks:
         raise FailedPrecondition(moving_message(volume))
     if volume.is_local and volume.node_id:

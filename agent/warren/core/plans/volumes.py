@@ -70,7 +70,7 @@ def check(state: ClusterState, spec: VolumeSpec) -> None:
         message = f"is only valid for driver {LOCAL}: {spec.driver} volumes are not bound to a node"
         raise InvalidInput(message, path=f"{spec.name}.node")
     if state.node_named(spec.node) is None:
-        raise InvalidInput(f"there is no node {spec.node}", path=f"{spec.name}.node")
+        raise InvalidInput(f"node {spec.node} not found", path=f"{spec.name}.node")
 
 
 def _check_options(spec: VolumeSpec) -> None:
@@ -158,7 +158,7 @@ def check_release(state: ClusterState, name: str, node: str, copy: str = "") -> 
         )
         raise InvalidInput(message, path="node")
     if node and state.node_named(node) is None:
-        raise InvalidInput(f"there is no node {node}", path="node")
+        raise InvalidInput(f"node {node} not found", path="node")
     if copy and (node, copy) != (volume.node_name, volume.id):
         _check_copy(volume, VolumeCopy(node=node, id=copy))
     _check_not_moving(volume)

@@ -46,7 +46,7 @@ def poll(context: RolloutContext, hook: UpdateJob, when: HookPoint) -> RolloutSt
         return HookResult(rollout=replace(rollout, job_run=0))
     job = context.state.services.get(hook.job)
     if job is None or not _is_active_job(job):
-        return _failed(rollout, f"update.{when}: there is no job {hook.job}")
+        return _failed(rollout, f"update.{when}: job {hook.job} not found")
     key = _key(rollout, when)
     run = next((run for run in job.runs if run.key == key), None)
     if run is None and rollout.job_run:
@@ -78,7 +78,7 @@ def missing_jobs(state: ClusterState, policy: UpdatePolicy) -> Iterator[str]:
         hook: UpdateJob | None = getattr(policy, when)
         job = state.services.get(hook.job) if hook is not None else None
         if hook is not None and (job is None or not _is_active_job(job)):
-            yield f"update.{when}: there is no job {hook.job}"
+            yield f"update.{when}: job {hook.job} not found"
 
 
 def _key(rollout: Rollout, when: HookPoint) -> str:

@@ -92,7 +92,7 @@ def _pin_reference(reference: R, kept: dict[str, int], state: ClusterState, path
     kind = references.key_of(reference).kind
     found = references.stored(state, kind).get(reference.name)
     if found is None:
-        raise FailedPrecondition(f"{path}.name: there is no {kind.value} {reference.name}")
+        raise FailedPrecondition(f"{path}.name: {kind.value} {reference.name} not found")
     # The service's tasks wait for the first version of an imported file.
     numbers = [each.number for each in found.versions] or [1]
     if reference.version:

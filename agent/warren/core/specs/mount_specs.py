@@ -134,7 +134,7 @@ def _check_volumes(spec: ServiceSpec, state: ClusterState) -> None:
             continue
         volume = state.volumes.get(mount.source)
         if volume is None:
-            raise FailedPrecondition(f"{path}.source: there is no volume {mount.source}")
+            raise FailedPrecondition(f"{path}.source: volume {mount.source} not found")
         if volume.removing:
             raise FailedPrecondition(f"{path}.source: volume {mount.source} is being removed")
         if mount.file and not volume.is_local:

@@ -27,7 +27,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     for path, view in containers.by_path(spec, spec.name).items():
         name = view.registry_secret
         if name and name not in state.secrets:
-            raise FailedPrecondition(f"{path}.registry_secret: there is no secret {name}")
+            raise FailedPrecondition(f"{path}.registry_secret: secret {name} not found")
 
 
 def changed_pulls(before: ServiceSpec | None, after: ServiceSpec) -> tuple[ServiceSpec, ...]:

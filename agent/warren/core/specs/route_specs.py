@@ -59,7 +59,7 @@ def check_standalone(spec: NamedRoute, state: ClusterState) -> None:
         if service is not None and not service.removing:
             _check_port(service.spec, spec, spec.name)
         elif spec.service not in state.imports:
-            message = f"there is no service {spec.service}"
+            message = f"service {spec.service} not found"
             raise FailedPrecondition(f"{spec.name}.service: {message}")
         elif not routes.imported_port(spec):
             message = f"{spec.service} is an import, so its port must be a number, such as 8080"

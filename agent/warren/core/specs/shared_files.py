@@ -56,7 +56,7 @@ def warnings(
     """Returns what keeps the file from being shared, and what a new `from` may cause later."""
     old, found = references.stored(before, kind).get(name), references.stored(after, kind)[name]
     spec, status = found.spec, imported_files.view(after, found)
-    lines = [f"there is no peering {peer}" for peer in spec.export_to if peer not in after.peerings]
+    lines = [f"peering {peer} not found" for peer in spec.export_to if peer not in after.peerings]
     if status is not None and status.state in _NOT_ARRIVING:
         lines.append(status.message)
     if spec.from_ and old is not None and old.versions and old.spec.from_ != spec.from_:

@@ -106,7 +106,7 @@ def _target_problem(state: ClusterState, spec: NamedRoute) -> str:
     """Returns why a route without a local service cannot reach an import, or "" if it can."""
     imported, port = state.imports.get(spec.service), routes.imported_port(spec)
     if imported is None:
-        return f"there is no service {spec.service}"
+        return f"service {spec.service} not found"
     if not port:
         return f"{spec.service} is an import, so the route's port must be a number"
     peers = sources.of_import(state, imported.spec)

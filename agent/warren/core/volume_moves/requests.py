@@ -89,7 +89,7 @@ def _find(state: ClusterState, name: str, node: str) -> tuple[Volume, Node]:
     target = state.node_named(node)
     if target is None:
         hint = f" (did you mean {node.lower()}?)" if state.node_named(node.lower()) else ""
-        raise InvalidInput(f"there is no node {node}{hint}", path="node")
+        raise InvalidInput(f"node {node} not found{hint}", path="node")
     return volume, target
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import CliResult, Run
 
-NO_PEERING = "import billing: there is no peering west\n"
+NO_PEERING = "import billing: peering west not found\n"
 
 
 def test_an_import_is_created_listed_changed_and_removed(
@@ -29,12 +29,12 @@ def test_an_import_is_created_listed_changed_and_removed(
     assert planned.out.splitlines() == [
         "import billing: will be changed",
         "  service  pay",
-        "  billing: there is no peering west",
+        "  billing: peering west not found",
     ]
     assert changed.out == f"billing: changed, {vip}, served by nobody\n"
     assert [re.split("  +", line) for line in listed.out.splitlines()] == [
         ["NAME", "FROM", "SERVICE", "VIP", "SERVED BY", "PROBLEM"],
-        ["billing", "west", "pay", vip, "nobody", "there is no peering west"],
+        ["billing", "west", "pay", vip, "nobody", "peering west not found"],
     ]
     assert json.loads(inspected.out)["from"] == ["west"]
     assert planned_removal.out.splitlines() == [
@@ -50,7 +50,7 @@ def test_wait_fails_with_the_reason_and_keeps_the_import(
 ) -> None:
     result = warren("import", "create", "web", "--from", "west", "--wait", "--wait-timeout", "0s")
 
-    assert result.err == "warren: no peer serves import web after 0s: there is no peering west\n"
+    assert result.err == "warren: no peer serves import web after 0s: peering west not found\n"
     assert "web" in manager.state.imports
 
 
@@ -109,7 +109,7 @@ def test_apply_declares_resets_and_prunes_imports(
     assert created.out == "import billing: created\nimport old: created\n"
     assert planned.out.splitlines() == [
         "import billing: no changes",
-        "  billing: there is no peering west",
+        "  billing: peering west not found",
         "import billing: no longer declared but still set: service; use --prune-keys to reset "
         "them, or --forget-keys to keep them",
         "import old: would be removed",

@@ -124,11 +124,11 @@ def test_a_file_without_a_version_can_be_read_and_removed(warren: Run) -> None:
     assert created == CliResult(
         0,
         "db: created, no version yet, imported from west\n",
-        "config db: there is no peering west\n",
+        "config db: peering west not found\n",
     )
     assert warren("config", "ls").out.splitlines()[1].split()[:3] == ["db", "-", "0"]
     assert json.loads(warren("config", "inspect", "db", "-o", "json").out)["versions"] == []
-    assert "has no version yet: there is no peering west" in warren("config", "cat", "db").err
+    assert "has no version yet: peering west not found" in warren("config", "cat", "db").err
     assert "db.value: is required" in warren("config", "share", "db", "--from-peer", "").err
     assert warren("config", "rm", "db").code == 0
 

@@ -97,7 +97,7 @@ def test_a_withdrawn_service_makes_its_import_unavailable() -> None:
     assert between(before, after) == [
         "export_withdrawn: west does not export service web any more",
         "import_unavailable: import web refuses connections: west does not export web to this "
-        "cluster; there is no peering south",
+        "cluster; peering south not found",
     ]
     assert between(after, before) == ["import_available: import web is served by west"]
 

@@ -19,7 +19,7 @@ SOUTH = a_peering("south", services=[an_export()], links=[a_link("10.94.9.0/24")
 @pytest.mark.parametrize(
     ("west", "problem"),
     [
-        (a_peering("north"), "there is no peering west"),
+        (a_peering("north"), "peering west not found"),
         (a_peering(links=[a_link()]), "west does not export web to this cluster"),
         (a_peering(services=[an_export()], links=[a_link(up=False)]), "no link to west is up"),
         (

@@ -73,8 +73,8 @@ def test_a_peers_thumbprint_reaches_only_the_routes_that_name_the_peer():
     [
         (Route(host=HOST), "west also orders a certificate for shop.example"),
         (Route(host=HOST, tls_from="west"), "west does not export a certificate for shop.example"),
-        (Route(host=HOST, tls_from="north"), "tls_from: there is no peering north"),
-        (Route(host="b.example", tls_export_to=("north",)), "there is no peering north"),
+        (Route(host=HOST, tls_from="north"), "tls_from: peering north not found"),
+        (Route(host="b.example", tls_export_to=("north",)), "peering north not found"),
         (Route(host="b.example"), None),
         (Route(host=HOST, tls=RouteTls.OFF), None),
     ],

@@ -67,7 +67,7 @@ def test_routes_of_services_and_objects_are_shown_with_their_certificates() -> N
     assert routes.view(state, "shop.routes[1]", at(60), reports) == plain
     with pytest.raises(NotFound, match=r"^route shop not found$"):
         routes.view(state, "shop", at(60), {})
-    with pytest.raises(NotFound, match=r"^there is no route $"):
+    with pytest.raises(NotFound, match=r"^route  not found$"):
         routes.view(state, "", at(60), {})
 
 

@@ -139,7 +139,7 @@ async def test_a_plan_warns_about_what_does_not_work_yet() -> None:
         "without mutual TLS",
         "import web: only common ports fail over: web in west lacks 53/udp",
         "import db: west does not export db to this cluster",
-        "import db: there is no peering south",
+        "import db: peering south not found",
         "import db: in stack shop, the name db resolves to service shop-db, not to the import",
     ]
 

@@ -21,5 +21,5 @@ async def test_an_import_is_created_changed_replaced_and_removed() -> None:
     assert replaced.body["after"]["from"] == ["south"]
     assert [each["served_by"] for each in listed.body["items"]] == ["nobody"]
     assert "imports.billing.share" in str(refused.body)
-    assert declared.body["imports"][0]["plan"] == ["web: there is no peering west"]
+    assert declared.body["imports"][0]["plan"] == ["web: peering west not found"]
     assert removed.body["changed"] is True

@@ -89,7 +89,7 @@ async def test_invalid_requests_are_rejected(site: Site) -> None:
     expected = {
         "/jobs/web": (404, "job web not found"),
         "/stacks/shop": (404, "stack shop not found"),
-        "/stack-objects/": (404, "there is no stack "),
+        "/stack-objects/": (404, "stack  not found"),
         "/tasks/web-1-x": (404, "task web-1-x not found, or it is no longer retained"),
         "/services/web/diff?from=1": (400, "to: must be the number of a revision"),
         "/services/web/diff?from=1&to=2": (404, "revision 2 of web is not in the revision history"),
