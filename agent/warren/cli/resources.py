@@ -14,7 +14,7 @@ from warren.cli import common, deploy
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.cli.parser import Parser
-from warren.model.errors import AlreadyExists, NotFound
+from warren.model.errors import AlreadyExists, FailedPrecondition, NotFound
 from warren.model.kinds import Kind
 
 if TYPE_CHECKING:
@@ -189,12 +189,12 @@ def remove(
     from warren.client import declarations, dry_run
 
     unique = tuple(dict.fromkeys(names))
-    is_checked = options.dry_run or len(unique) > 1
-    planned = {name: delete(name, True) for name in unique if is_checked}
+    planned = _check(unique, delete) if len(unique) > 1 else {}
     with common.results(options) as report:
         waiting = []
         for name in unique:
-            deleted = planned[name] if options.dry_run else delete(name, False)
+            is_known = options.dry_run and name in planned
+            deleted = planned[name] if is_known else delete(name, options.dry_run)
             warnings = [*deleted.warnings, *dry_run.plan_warnings(deleted.plan)]
             for warning in deleted.warnings if options.dry_run else warnings:
                 common.print_stderr(warning)
@@ -215,6 +215,19 @@ def remove(
             data["removing"] = False
             common.print_text(options, done.format(name=name))
     return 0
+
+
+def _check(names: Sequence[str], delete: Delete) -> dict[str, "Deleted"]:
+    """Returns the dry run of each removal, or prints every refusal and raises."""
+    planned = {}
+    for name in names:
+        try:
+            planned[name] = delete(name, True)
+        except (NotFound, FailedPrecondition) as error:
+            common.print_stderr(f"warren: {error}")
+    if len(planned) < len(names):
+        raise FailedPrecondition("nothing was removed")
+    return planned
 
 
 def remove_listed(

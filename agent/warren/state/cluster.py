@@ -104,7 +104,7 @@ class ClusterState(Cached):
         """Returns the service with this name, or raises NotFound."""
         service = self.services.get(name)
         if service is None:
-            hint = ", only an import (see warren import ls)" if name in self.imports else ""
+            hint = "; it is only an import (see warren import ls)" if name in self.imports else ""
             raise NotFound(f"service {name} not found{hint}")
         return service
 

@@ -546,6 +546,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "route",
                 "import",
                 "admission-policy",
+                "custom-resource-definition",
                 "crd",
                 "custom-resource",
                 "certificate",

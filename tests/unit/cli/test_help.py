@@ -12,7 +12,8 @@ def commands(parser: argparse.ArgumentParser, *words: str) -> Iterator[tuple[str
     for action in parser._actions:
         if isinstance(action, argparse._SubParsersAction):
             for word, inner in action.choices.items():
-                yield from commands(inner, *words, word)
+                if inner.prog.endswith(f" {word}"):  # An alias shows the help of its command.
+                    yield from commands(inner, *words, word)
 
 
 @pytest.mark.parametrize("words", list(commands(build_parser())), ids=" ".join)

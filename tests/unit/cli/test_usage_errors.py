@@ -10,8 +10,7 @@ from tests.unit.cli.command import CliResult, Run
     [
         ("volme ls", "warren: unknown command 'volme'; did you mean warren volume?"),
         ("scale w=2", "warren: unknown command 'scale'; did you mean warren service scale?"),
-        ("job lst", "warren job: unknown command 'lst'; did you mean warren job list?"),
-        ("job ls", "warren job: unknown command 'ls'; did you mean warren job list?"),
+        ("job cancle", "warren job: unknown command 'cancle'; did you mean warren job cancel?"),
         ("--versoin", "warren: unknown option --versoin; did you mean --version?"),
         ("logs --tial", "warren logs: unknown option --tial; did you mean --tail?"),
         ("logs --tail 3", "warren logs: the following arguments are required: SERVICE|TASK"),

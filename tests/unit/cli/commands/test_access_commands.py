@@ -51,8 +51,8 @@ def test_a_mistyped_user_is_an_error_and_revokes_nothing(warren: Run) -> None:
     strange = warren("access", "revoke", "carl")
 
     assert (mistyped.code, mistyped.out) == (1, "")
-    assert mistyped.err == "warren: no credential found for verra; did you mean vera?\n"
-    assert (strange.code, strange.err) == (1, "warren: no credential found for carl\n")
+    assert mistyped.err == "warren: credential verra not found; did you mean vera?\n"
+    assert (strange.code, strange.err) == (1, "warren: credential carl not found\n")
     assert [role for _, _, role in rows(warren("access", "ls").out)] == ["operator"]
 
 
@@ -61,7 +61,7 @@ def test_a_legacy_certificate_is_revoked_by_user_name(warren: Run) -> None:
     again = warren("access", "revoke", "--unlisted", "carl")
 
     assert refused.out == "carl: certificates from version 0.1 are now rejected\n"
-    assert (again.code, again.err) == (1, "warren: no credential found for carl\n")
+    assert (again.code, again.err) == (1, "warren: credential carl not found\n")
 
 
 @pytest.mark.parametrize("words", [("--valid", "5s"), ("--role", "king")])

@@ -28,7 +28,12 @@ def test_a_policy_is_created_listed_changed_and_removed(warren: Run) -> None:
 
     assert planned.out.splitlines()[-1] == f"  {VIOLATION}"
     assert created == CliResult(0, f"small: created\n  {VIOLATION}\n", "")
-    assert again == CliResult(1, "", "warren: admission-policy small already exists\n")
+    assert again == CliResult(
+        1,
+        "",
+        "warren: admission policy small already exists; "
+        "use warren admission-policy update to change it\n",
+    )
     assert changed.out.startswith("small: changed\n")
     assert re.split("  +", listed.out.splitlines()[1])[:4] == [
         *("small", "service", "deny", "one is enough")

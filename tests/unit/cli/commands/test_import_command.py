@@ -25,7 +25,9 @@ def test_an_import_is_created_listed_changed_and_removed(
     twice = warren("import", "rm", "billing")
 
     assert created == CliResult(0, f"billing: created, {vip}, served by nobody\n", NO_PEERING)
-    assert again == CliResult(1, "", "warren: import billing already exists\n")
+    assert again == CliResult(
+        1, "", "warren: import billing already exists; use warren import update to change it\n"
+    )
     assert planned.out.splitlines() == [
         "import billing: will be changed",
         "  service  pay",
@@ -89,7 +91,7 @@ def test_service_inspect_mentions_the_import(warren: Run) -> None:
     warren("service", "create", "web", "web:1", "-d", "-p", "80")
     shared = warren("service", "inspect", "web", "-o", "json")
 
-    assert "no service web, only an import (see warren import ls)" in only_imported.err
+    assert "service web not found; it is only an import (see warren import ls)" in only_imported.err
     assert json.loads(shared.out)["fails_over_to"] == ["west"]
 
 

@@ -213,11 +213,12 @@ def test_what_a_service_or_revision_needs_is_not_removed(push: Push, warren: Run
 
     done = warren("image", "rm", "shop:1", old, "shop:2", "shop:stable")
 
-    assert (done.code, done.out) == (1, "shop:stable: removed\n")
+    assert (done.code, done.out) == (1, "")
     assert done.err.splitlines() == [
         "warren: image shop:1 is needed by revision 1 of web",
         f"warren: image {old} is needed by revision 1 of web",
         "warren: image shop:2 is needed by service web",
+        "warren: nothing was removed",
     ]
 
 

@@ -39,7 +39,9 @@ def test_a_route_is_created_listed_changed_and_removed(
         response_headers={"Server": None},
         labels={"team": "a"},
     )
-    assert again == CliResult(1, "", "warren: route www already exists\n")
+    assert again == CliResult(
+        1, "", "warren: route www already exists; use warren route update to change it\n"
+    )
     assert same == CliResult(0, "www: unchanged\n", "")
     assert planned == CliResult(0, "www: changed (dry run)\n  path  / -> /old\n", "")
     assert changed == CliResult(0, "www: changed\n", "route www: there is no edge node\n")

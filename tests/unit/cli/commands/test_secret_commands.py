@@ -136,7 +136,7 @@ def test_a_secret_is_created_once(warren: Run, manager: InMemoryManager) -> None
 
     again = warren("secret", "create", "db", "--from-literal", "two")
 
-    refusal = "warren: secret db already exists; use warren secret rotate to change its value\n"
+    refusal = "warren: secret db already exists; use warren secret update to change it\n"
     assert again == CliResult(1, "", refusal)
 
 

@@ -8,7 +8,7 @@ from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.samples import some_samples
 from tests.unit.cli.command import CliResult, Run
 
-NO_REQUESTS = "Requests are not counted, because route and not found no proxy.\n"
+NO_REQUESTS = "Requests are not counted, because there is no route and no proxy.\n"
 
 
 def test_each_measured_metric_has_a_row(warren: Run, manager: InMemoryManager) -> None:

@@ -19,7 +19,9 @@ def test_a_volume_is_created_listed_and_removed(warren: Run, manager: InMemoryMa
 
     assert created == CliResult(0, "data: created\n", "")
     assert stored == VolumeSpec(name="data", uid=999, mode="0700", labels={"team": "a"})
-    assert again == CliResult(1, "", "warren: volume data already exists\n")
+    assert again == CliResult(
+        1, "", "warren: volume data already exists; use warren volume update to change it\n"
+    )
     assert listed.out.splitlines() == [
         "NAME  DRIVER  NODE  SIZE  SHARED  SERVICES",
         "data  local   -     -     no      -",
