@@ -12,6 +12,7 @@ bugfixes:
   - CLI - ``rm`` checks all names before it removes the first object, instead of stopping halfway at a typo.
   - CLI - commands that change something print JSON or YAML with ``-o``, where many printed text.
   - CLI - a character that the locale cannot encode is printed as an escape, instead of ending the command.
+  - CLI - ``config update`` and ``secret update`` keep the value if they get only labels or ``--keep-versions``.
   - API - a missing object is reported as ``KIND NAME not found`` for every kind.
   - Playbooks - ``deploy-service.yml``, ``canary-service.yml`` and ``blue-green-service.yml`` apply every section of a
     file that is passed with ``-e @FILE``. They ignored its secrets, configs and volumes, among others.

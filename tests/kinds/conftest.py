@@ -1,5 +1,7 @@
 """Provides the CLI, the modules and the REST API of an in-memory manager, and each kind."""
 
+import io
+
 import pytest
 from warren.client import connect
 from warren.model import kinds
@@ -30,6 +32,7 @@ __all__ = [
 def client(endpoint, tmp_path, monkeypatch):
     """Returns a client of a cluster that defines the custom kind `site`."""
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO()))
     for name, text in FILES.items():
         (tmp_path / name).write_text(text)
     with connect(endpoints=[endpoint]) as client:

@@ -57,14 +57,12 @@ EXAMPLES: Mapping[Kind, Example] = {
     kinds.SECRET: Example(
         manifest={"value": "x", "keep_versions": 3},
         create="--from-literal x --keep-versions 3",
-        change=LABELS["change"],
-        update="--from-literal x --label team=a",
+        **LABELS,
     ),
     kinds.CONFIG: Example(
         manifest={"content": "x", "keep_versions": 3},
         create="--from-literal x --keep-versions 3",
-        change=LABELS["change"],
-        update="--from-literal x --label team=a",
+        **LABELS,
     ),
     kinds.VOLUME: Example(manifest={"mode": "0700"}, create="--mode 0700", **LABELS),
     kinds.ADMISSION_POLICY: Example(

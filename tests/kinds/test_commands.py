@@ -74,6 +74,13 @@ def test_update_keeps_omitted_fields_and_has_a_dry_run(warren, objects):
     assert objects.spec("one") == objects.expected("one", changed=True)
 
 
+@only([kinds.SECRET, kinds.CONFIG])
+def test_an_update_without_a_value_keeps_the_value(warren, objects):
+    result = warren(objects.kind.name, "update", "one", "--label", "a=b", "-o", "json")
+
+    assert printed(result)["version"] == 1
+
+
 def test_rm_reports_each_name_once_and_has_a_dry_run(warren, objects):
     objects.create("two")
     one, two = objects.name("one"), objects.name("two")

@@ -9,9 +9,8 @@ from warren.cli.common import Options
 from warren.cli.output import rollout_text, terminal
 from warren.cli.output.progress import ProgressLine
 from warren.model import builds, manifest
-from warren.model.admission import ADMISSION_PREFIX, AdmissionPolicyApplied
+from warren.model.admission import ADMISSION_PREFIX
 from warren.model.errors import InvalidInput, WarrenError
-from warren.model.imports import ImportApplied
 from warren.model.kinds import Kind
 from warren.model.route_views import RouteApplied
 from warren.model.services import ServiceSpec
@@ -182,8 +181,8 @@ def change_data(response: Any) -> dict[str, Any]:
     return {"changed": response.changed, "changes": change_reports.changes(response.changes)}
 
 
-def notes_data(response: ImportApplied | AdmissionPolicyApplied) -> dict[str, Any]:
-    """Returns the plan and the warnings for an import or an admission policy as plain data."""
+def notes_data(response: Any) -> dict[str, Any]:
+    """Returns the plan and the warnings of an applied object as plain data."""
     return {"plan": list(response.plan), "warnings": list(response.warnings)}
 
 
@@ -201,8 +200,7 @@ def object_lines(what: str, response: Any) -> list[str]:
     """
     if isinstance(response, ServiceApplied):
         return plan_lines(response)
-    has_plan = isinstance(response, ImportApplied | AdmissionPolicyApplied)
-    plan = [f"  {line}" for line in response.plan] if has_plan else []
+    plan = [f"  {line}" for line in getattr(response, "plan", ())]
     if isinstance(response, SecretApplied | ConfigApplied) and response.rollouts:
         plan = [f"  starts a rollout of {', '.join(sorted(response.rollouts))}"]
     if not response.changed:

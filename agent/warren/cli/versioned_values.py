@@ -58,6 +58,9 @@ def _write(kind: Kind, options: Options) -> int:
             f"{'new ' if version else ''}{'value' if kind is kinds.SECRET else 'content'} of {name}"
         )
         value = None if spec.from_ else _read_value(options, prompt)
+        has_source = options.from_file is not None or options.from_literal is not None
+        if version and not value and not has_source and set(fields) != {"name"}:
+            value = None  # Only the other fields change.
         return _apply(kind, options, client, spec, fields, value, expected_version=version)
 
 

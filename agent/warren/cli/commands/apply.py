@@ -7,12 +7,16 @@ from typing import TYPE_CHECKING, Any
 from warren.cli import common, deploy
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import build_options, wait_options
+from warren.model.provenance import ObjectKind
 
 if TYPE_CHECKING:
     from warren.client import Client
     from warren.client.answers import DeclarationApplied
     from warren.client.declarations import Outcome
     from warren.model.declarations import PrunedObject
+
+_REPORTED = (ObjectKind.SERVICE, ObjectKind.ROUTE, ObjectKind.SECRET, ObjectKind.CONFIG)
+"""The kinds whose warnings are printed by the code that waits for them."""
 
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
@@ -80,14 +84,9 @@ def wait_and_report(options: Options, client: "Client", applied: "DeclarationApp
     has_output = applied.services or options.output != "table"
     code = deploy.wait_and_report(options, client, applied.services) if has_output else 0
     deploy.print_route_problems(options, client, applied.routes)
-    others: tuple[Any, ...] = (
-        *applied.imports,
-        *applied.volumes,
-        *applied.admission_policies,
-        *applied.custom_resources,
-    )
-    for warning in (warning for each in others for warning in each.warnings):
-        common.print_stderr(warning)
+    for each in declarations.outcomes(applied):
+        for warning in getattr(each.answer, "warnings", ()) if each.kind not in _REPORTED else ():
+            common.print_stderr(warning)
     pruned, started, last = applied.pruned, declarations.followers(applied), {}
     if not options.detach:
         try:

@@ -223,7 +223,6 @@ def update(options: Options) -> int:
         )
     _warn_about_pinned(applied)
     lines = deploy.result_lines(options, kinds.NODE, options.node, applied)
-    lines += (f"  {line}" for line in applied.plan if options.dry_run)
     return common.show_result(options, _change_data(options.node, applied), *lines)
 
 

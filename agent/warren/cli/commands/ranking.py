@@ -62,16 +62,20 @@ def write(options: Options) -> int:
         else:
             applied = client.apply_ranking(spec, dry_run=options.dry_run)
     if options.output != "table":
-        notes = {"plan": list(applied.plan), "warnings": list(applied.warnings)}
-        planned = {"ranking": spec.name, **deploy.change_data(applied), **notes}
+        planned = {
+            "ranking": spec.name,
+            **deploy.change_data(applied),
+            **deploy.notes_data(applied),
+        }
         written = {**ranking_reports.report(applied.view), "changed": applied.changed}
         return common.show_data(options, planned if options.dry_run else written)
     if options.dry_run:
         lines = deploy.object_lines(f"ranking {spec.name}", applied)
     else:
         result = deploy.result_status(applied) if applied.changed else "renewed"
-        lines = [f"{spec.name}: {result}, valid for {format_duration(applied.after.valid)}"]
-    print(*lines, *(f"  {line}" for line in applied.plan), sep="\n")
+        title = f"{spec.name}: {result}, valid for {format_duration(applied.after.valid)}"
+        lines = common.plan_lines(title, applied.plan)
+    print(*lines, sep="\n")
     for warning in applied.warnings:
         common.print_stderr(warning)
     return 0
