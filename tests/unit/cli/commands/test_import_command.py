@@ -40,7 +40,7 @@ def test_an_import_is_created_listed_changed_and_removed(
     ]
     assert json.loads(inspected.out)["from"] == ["west"]
     assert planned_removal.out.splitlines() == [
-        "import billing: would be removed",
+        "billing: would be removed",
         f"  billing: the name no longer resolves, and {vip} is released",
     ]
     assert removed == CliResult(0, "billing: removed\n", "")

@@ -58,7 +58,10 @@ def put_secret(warren: Run, tmp_path: Path) -> Callable[[str], None]:
         ([TUNNEL | {"security": {"sysctls": {"net.core.somaxconn": "9"}}}], "[0].security.sysctls"),
         ([TUNNEL | {"secrets": [{"name": "no"}]}], "[0].secrets[0].name: secret no not found"),
         ([TUNNEL | {"registry_secret": "no"}], "[0].registry_secret: secret no not found"),
-        ([TUNNEL | {"mounts": [{"source": "no", "target": "/d"}]}], "[0].mounts[0].source: there"),
+        (
+            [TUNNEL | {"mounts": [{"source": "no", "target": "/d"}]}],
+            "[0].mounts[0].source: volume no not found",
+        ),
         ([TUNNEL | {"mounts": [WORK | {"source": "../x"}]}], "[0].mounts[0].source: '../x' must"),
         (
             [TUNNEL | {"mounts": [WORK | {"size": 1024}, WORK | {"target": "/b", "size": 2048}]}],
