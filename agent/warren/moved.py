@@ -32,7 +32,7 @@ def install() -> None:
 
 
 class _Finder:
-    def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
+    def find_spec(self, name: str, *_: object, **__: object) -> ModuleSpec | None:
         # A loader needs only the two methods below, and `importlib.abc` is slow to import.
         return ModuleSpec(name, self) if name in MODULES else None  # type: ignore[arg-type]
 

@@ -225,7 +225,9 @@ async def test_a_version_that_is_not_expected_is_a_conflict() -> None:
 
 async def test_a_service_cannot_refer_to_a_secret_that_does_not_exist() -> None:
     async with a_kit() as kit:
-        with pytest.raises(FailedPrecondition, match=r"^web\.secrets\[0\]\.name: there is no"):
+        with pytest.raises(
+            FailedPrecondition, match=r"^web\.secrets\[0\]\.name: secret db not found"
+        ):
             await apply_service(
                 kit, a_spec(secrets=(SecretReference(name="db"),)), "image", "secrets"
             )
