@@ -205,7 +205,7 @@ def placement_error(state: ClusterState, task: Task, node_id: str) -> str:
         return ""
     gone = missing(state, task.template)
     if gone:
-        return f"there is no volume {gone}"
+        return f"volume {gone} not found"
     if (blocking := blocking_move(state, task.template)) is not None:
         return f"volume {blocking[0]} is being moved"
     if reason := first_unavailable(state, task.template):

@@ -27,7 +27,7 @@ class Rejection(Exception):
 def existing(mapping: Mapping[str, T] | maps.Draft[T], key: str, noun: str) -> T:
     found = mapping.get(key)
     if found is None:
-        raise Rejection("NotFound", f"there is no {noun} {key}")
+        raise Rejection("NotFound", f"{noun} {key} not found")
     return found
 
 

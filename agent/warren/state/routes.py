@@ -102,7 +102,7 @@ def missing_secret(state: ClusterState, requested: Iterable[RouteEntry]) -> str:
         for field in SECRET_FIELDS:
             name = getattr(each.route, field)
             if name and name not in state.secrets:
-                return f"{each.id}.{field}: there is no secret {name}"
+                return f"{each.id}.{field}: secret {name} not found"
     return ""
 
 

@@ -234,7 +234,7 @@ class Actions:
 
     def _node(self, name: str) -> Node:
         if name not in self._cluster.state.nodes:
-            raise NotFound(f"there is no node {name}")
+            raise NotFound(f"node {name} not found")
         return self._cluster.state.nodes[name]
 
     def _worker(self, name: str) -> Worker:

@@ -234,7 +234,7 @@ class TestNode:
         status = NodeStatus(state=NodeState.READY, since=at(0))
         command = c.SetNodeStatus(node_id="w9", status=status)
 
-        assert rejected(self.state, command) == ("NotFound", "there is no node w9")
+        assert rejected(self.state, command) == ("NotFound", "node w9 not found")
 
 
 class TestTask:

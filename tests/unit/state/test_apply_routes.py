@@ -90,7 +90,7 @@ def test_an_object_is_created_changed_and_removed_by_its_version() -> None:
     }
     assert others == [
         "Conflict: route www was changed concurrently: expected version 101, found 103",
-        "NotFound: there is no route www",
+        "NotFound: route www not found",
     ]
     assert gone.routes == {}
 
@@ -106,7 +106,7 @@ def test_a_secret_that_a_route_needs_must_exist_and_cannot_be_removed() -> None:
     _, without = after(a_state(), put("shop", guarded))
     _, used = after(with_secret, put("shop", guarded), www, remove)
 
-    assert without == ["FailedPrecondition: shop.routes[0].users_secret: there is no secret users"]
+    assert without == ["FailedPrecondition: shop.routes[0].users_secret: secret users not found"]
     assert used == ["FailedPrecondition: secret users is used by service shop, route www"]
 
 

@@ -111,7 +111,7 @@ def test_only_labels_change_where_there_is_no_value() -> None:
             "Conflict: secret db was changed concurrently: expected version 0, found 1",
         ),
         (put(3), "Conflict: secret db: version 3 does not follow version 1"),
-        (c.RemoveSecret(name="x"), "NotFound: there is no secret x"),
+        (c.RemoveSecret(name="x"), "NotFound: secret x not found"),
         (
             c.RemoveSecret(name="db", expected_version=3),
             "Conflict: secret db was changed concurrently: expected version 3, found 1",
@@ -232,10 +232,10 @@ def test_a_service_cannot_refer_to_a_missing_secret() -> None:
         now=at(5),
     )
 
-    refusal = "FailedPrecondition: there is no secret db version"
-    assert refused(a_state(), create) == f"{refusal} 1"
+    refusal = "FailedPrecondition: secret db version"
+    assert refused(a_state(), create) == f"{refusal} 1 not found"
     with_secret = a_state(secrets=[a_secret()], services=[a_service("web")])
-    assert refused(with_secret, change) == f"{refusal} 2"
+    assert refused(with_secret, change) == f"{refusal} 2 not found"
 
 
 def test_configs_have_the_same_lifecycle() -> None:
@@ -282,7 +282,7 @@ def test_a_pull_secret_is_not_removed_and_its_new_version_changes_no_service() -
 def test_a_service_that_pulls_with_a_secret_that_does_not_exist_is_rejected() -> None:
     command = c.PutService(spec=a_spec(registry_secret="db"), expected_version=0, now=at(5))
 
-    assert refused(a_state(), command) == "FailedPrecondition: there is no secret db"
+    assert refused(a_state(), command) == "FailedPrecondition: secret db not found"
 
 
 def a_kek(name: str) -> KeyEncryptionKey:

@@ -187,7 +187,7 @@ def test_a_service_is_not_stored_without_its_volume() -> None:
 
     assert rejected(state, PutService(spec=spec, expected_version=0, now=NOON)) == (
         "FailedPrecondition",
-        "there is no volume data",
+        "volume data not found",
     )
 
 
@@ -207,7 +207,7 @@ def test_a_volume_is_deleted_only_after_its_data() -> None:
     gone = applied(removing, ForgetVolume(name="data", id="v1"))
 
     assert removing.volumes["data"].removing
-    assert rejected(removing, put) == ("FailedPrecondition", "there is no volume data")
+    assert rejected(removing, put) == ("FailedPrecondition", "volume data not found")
     assert gone.volumes == {}
 
 

@@ -5,6 +5,7 @@ from typing import get_args
 
 import pytest
 from warren.model import audit as trail
+from warren.model import kinds
 from warren.model.records import replace
 from warren.model.rollouts import RolloutState
 from warren.model.secrets import SecretSpec
@@ -147,6 +148,7 @@ def test_a_no_op_is_not_audited() -> None:
 def test_every_user_command_is_audited() -> None:
     """A new command must either be audited or be listed as issued by the cluster itself."""
     said = {*audit._ACTIONS, *audit._CLUSTER_ACTIONS, c.Batch, c.Transaction}
+    said |= {getattr(c, kind.named("Remove")) for kind in kinds.OWNED} - {c.RemoveCustomResource}
     silent = {each.__name__ for each in get_args(c.Command) if each not in said}
 
     assert silent == DECLARING | BY_THE_CLUSTER

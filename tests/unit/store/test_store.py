@@ -203,5 +203,5 @@ async def test_an_invalid_command_is_skipped_deterministically(
     assert outcome == Rejected(index=101, reason="InvalidInput", message="malformed command")
     assert "skipping a command in the log that cannot be applied" in caplog.text
     assert await store.propose(RemoveJoinToken(token_id="x")) == Rejected(
-        index=102, reason="NotFound", message="there is no join token x"
+        index=102, reason="NotFound", message="join token x not found"
     )

@@ -158,7 +158,7 @@ def require_references(state: ClusterState, template: TaskTemplate) -> None:
     """Rejects the command if the template refers to a missing secret or config."""
     missing = references.missing(state, template)
     if missing:
-        raise Rejection("FailedPrecondition", f"there is no {missing}")
+        raise Rejection("FailedPrecondition", f"{missing} not found")
 
 
 def pinned_to(spec: ServiceSpec, key: FileKey) -> ServiceSpec:

@@ -146,7 +146,7 @@ def require_mounts(state: ClusterState, template: TaskTemplate) -> None:
     """Rejects the command if the template mounts a missing volume."""
     name = mounts.missing(state, template)
     if name:
-        raise Rejection("FailedPrecondition", f"there is no volume {name}")
+        raise Rejection("FailedPrecondition", f"volume {name} not found")
 
 
 def bind_to_node(state: ClusterState, task: Task, node: Node) -> ClusterState:
@@ -198,7 +198,7 @@ def _require_not_moving(volume: Volume) -> None:
 def _node(state: ClusterState, name: str) -> Node:
     node = state.node_named(name)
     if node is None:
-        raise Rejection("NotFound", f"there is no node {name}")
+        raise Rejection("NotFound", f"node {name} not found")
     return node
 
 
