@@ -1,5 +1,6 @@
 """Declarations, the deployment playbooks and the provider cover every kind that they can."""
 
+import os
 import re
 
 import pytest
@@ -43,7 +44,7 @@ def test_a_playbook_applies_every_section_of_a_file(playbook, client, manager, t
     sections["cluster"] = {"task_history": 2}
     (tmp_path / "all.yml").write_text(yaml.safe_dump({"service": WEB, **sections}))
 
-    result = playbook(name, "-e", f"@{tmp_path}/all.yml", "-vvv", "--diff")
+    result = playbook(name, "-e", f"@{os.path.relpath(tmp_path, ROOT)}/all.yml", "-vvv", "--diff")
 
     assert result.code == 0, result.output[-3000:]
     assert [each.kind.name for each in every if each.spec("two") is None] == ["service"]

@@ -75,5 +75,6 @@ def test_a_peering_is_paused_resumed_and_removed(peering: Run) -> None:
     removed = peering("west", "rm", "east")
 
     assert steps == ["east: already active\n", "east: paused\n", "east: resumed\n"]
-    assert (unknown.out, unknown.err) == ("", "warren: peering south not found\n")
+    assert unknown.out == ""
+    assert unknown.err == "warren: peering south not found\nwarren: nothing was removed\n"
     assert (removed.out, peering("west", "ls", "-q").out) == ("east: removed\n", "")
