@@ -326,7 +326,8 @@ async def test_a_node_is_drained_and_reactivated(chrome: Browser, site: Site) ->
         page = await at(opened, site, "nodes")
         node = page.get_by_role("row").filter(has_text="w5")
 
-        for action, told in (("Drain", "draining"), ("Activate", "ready")):
+        # The drain may already be over when the page shows it.
+        for action, told in (("Drain", re.compile("draining|drained")), ("Activate", "ready")):
             await node.get_by_role("button", name=action).click()
             await page.get_by_role("dialog").get_by_role("button", name=action).click()
             await expect(node).to_contain_text(told)

@@ -66,6 +66,7 @@ def test_a_pushed_image_runs_everywhere_and_stays_while_it_is_needed(client, pla
     assert warren("image", "rm", digests[0], "shop:1.5").stderr.splitlines() == [
         f"warren: image {digests[0]} is needed by revision 1 of pushed-shop",
         "warren: image shop:1.5 is needed by service pushed-shop",
+        "warren: nothing was removed",
     ]
 
     remove_service(client, "pushed-shop")
