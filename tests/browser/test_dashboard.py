@@ -326,13 +326,13 @@ async def test_a_node_is_drained_and_reactivated(chrome: Browser, site: Site) ->
         page = await at(opened, site, "nodes")
         node = page.get_by_role("row").filter(has_text="w5")
 
-        # The drain may already be over when the page shows it.
-        for action, told in (("Drain", re.compile("draining|drained")), ("Activate", "ready")):
+        drained = re.compile("draining|drained")  # It may be over when the page shows it.
+        for action, told in (("Drain", drained), ("Activate", "ready")):
             await node.get_by_role("button", name=action).click()
             await page.get_by_role("dialog").get_by_role("button", name=action).click()
             await expect(node).to_contain_text(told)
 
-        await expect(node).not_to_contain_text("draining")
+        await expect(node).not_to_contain_text(drained)
 
 
 async def test_logs_are_followed_and_searched(chrome: Browser, site: Site) -> None:
