@@ -109,6 +109,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.services import to_yaml
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
@@ -158,7 +159,7 @@ def set_status(module: WarrenModule, client: Client) -> dict[str, Any]:
     return {
         "changed": done.changed,
         "status": after,
-        "diff": difference(f"status of {kind}/{name}", to_yaml(before), to_yaml(after)),
+        "diff": objects.diff(f"status of {kind}/{name}", (to_yaml(before), to_yaml(after))),
     }
 
 
@@ -173,12 +174,10 @@ def finish_deletion(module: WarrenModule, client: Client) -> dict[str, Any]:
         dry_run=module.check_mode,
     )
     before = "removing: true\n" if changed else ""
-    return {"changed": changed, "diff": difference(f"custom resource {kind}/{name}", before, "")}
-
-
-def difference(header: str, before: str, after: str) -> dict[str, str]:
-    """Returns a diff in Ansible's format."""
-    return {"before_header": header, "after_header": header, "before": before, "after": after}
+    return {
+        "changed": changed,
+        "diff": objects.diff(f"custom resource {kind}/{name}", (before, "")),
+    }
 
 
 if __name__ == "__main__":

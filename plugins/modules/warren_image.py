@@ -161,6 +161,7 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api import objects
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:
@@ -234,8 +235,7 @@ def pruned(module: WarrenModule) -> dict[str, Any]:
 
 
 def _diff(name: str, before: str, after: str) -> dict[str, str]:
-    header = f"image {name}"
-    return {"before_header": header, "after_header": header, "before": before, "after": after}
+    return objects.diff(f"image {name}", (before, after))
 
 
 if __name__ == "__main__":

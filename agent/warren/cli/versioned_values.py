@@ -246,4 +246,4 @@ def _summary(name: str, applied: Any, options: Options, last: "Mapping[str, Roll
     text = f"{name}: {result}, {version}"
     if applied.rollouts:
         text += f", {rollouts.followers_text(applied.rollouts, last)}"
-    return f"{text} (dry run)" if options.dry_run else text
+    return text + common.dry_run_mark(options)

@@ -18,7 +18,6 @@ try:
     from warren import reports
     from warren.client import objects
     from warren.model import kinds
-    from warren.model.errors import NotFound
 except ImportError as error:
     imports.failed(error)
 
@@ -53,14 +52,11 @@ def find(module: WarrenModule, client: Client, kind: str, **request: Any) -> lis
     name, row = module.params["name"], _kind(kind)
     matches = label_matcher(module) if "label_selectors" in module.params else None
     request["stale"] = module.params["stale"]
-    try:
-        views = (
-            [objects.get(client, row, name, **request)]
-            if name
-            else objects.list_all(client, row, **request)
-        )
-    except NotFound:
-        return []
+    if name:
+        found = objects.find(client, row, name, **request)
+        views: Sequence[Any] = () if found is None else (found,)
+    else:
+        views = objects.list_all(client, row, **request)
     return [view for view in views if matches is None or matches(row.spec_of(view).labels)]
 
 

@@ -75,8 +75,7 @@ def update(options: Options) -> int:
         )
     if options.output != "table":
         return common.show_data(options, deploy.change_data(applied))
-    suffix = " (dry run)" if options.dry_run else ""
-    print(f"{applied.after.name}: {deploy.result_status(applied)}{suffix}")
+    print(f"{applied.after.name}: {deploy.result_status(applied)}{common.dry_run_mark(options)}")
     for change in applied.changes:
         print(f"  {change.path}  {deploy.change_text(change)}")
     return 0

@@ -201,5 +201,5 @@ def _print_change(options: Options, name: str, change: PeeringChange, verb: str)
     if options.output != "table":
         return common.show_data(options, peering_reports.report(change.after))
     result = verb if change.changed else f"already {'active' if verb == 'resumed' else verb}"
-    print(f"{name}: {result}{' (dry run)' if options.dry_run else ''}", flush=True)
+    print(f"{name}: {result}{common.dry_run_mark(options)}", flush=True)
     return 0
