@@ -134,13 +134,16 @@ def table(kind: Kind, headers: Sequence[str], row: Callable[[Any], Sequence[str]
     return show
 
 
-def expected_version(options: Options, client: "Client", kind: Kind, name: str) -> int:
+def expected_version(
+    options: Options, client: "Client", kind: Kind, name: str, **request: Any
+) -> int:
     """Returns the version that `update` expects, or 0. Raises AlreadyExists or NotFound."""
     from warren.client import objects
 
     if options.verb == "update":
-        return int(reports.of_kind(kind)(objects.get(client, kind, name))["expected_version"])
-    if options.verb == "create" and objects.find(client, kind, name) is not None:
+        view = objects.get(client, kind, name, **request)
+        return int(reports.of_kind(kind)(view)["expected_version"])
+    if options.verb == "create" and objects.find(client, kind, name, **request) is not None:
         raise AlreadyExists(
             f"{kind.noun} {name} already exists; use warren {kind.name} update to change it"
         )

@@ -132,7 +132,7 @@ def write(options: Options) -> int:
     name = options.name
     spec, fields = parse_volume(manifest(options, name))
     with common.client(options) as client:
-        version = resources.expected_version(options, client, kinds.VOLUME, name)
+        version = resources.expected_version(options, client, kinds.VOLUME, name, usage=False)
         applied = client.apply_volume(
             spec, fields, expected_version=version, dry_run=options.dry_run
         )
