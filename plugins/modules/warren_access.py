@@ -151,7 +151,7 @@ try:
 
     from warren.bootstrap import access_tokens
     from warren.client import issuing
-    from warren.model.accesses import Access, AccessRole, controlled_kinds
+    from warren.model.accesses import Access, AccessRole, controlled_kinds, is_revoked
     from warren.reports import credential_reports
 except ImportError as error:
     imports.failed(error)
@@ -218,8 +218,7 @@ def absent(module: WarrenModule) -> dict[str, Any]:
     with module.client() as client:
         if not module.check_mode:
             return {"changed": client.revoke_access(name).changed, "access": {}}
-        user_credentials = [access for access in client.list_accesses() if access.name == name]
-    return {"changed": [each.revoked for each in user_credentials] != [True], "access": {}}
+        return {"changed": not is_revoked(name, client.list_accesses()), "access": {}}
 
 
 if __name__ == "__main__":

@@ -100,6 +100,11 @@ def controlled_kinds(kinds: Iterable[str], role: AccessRole) -> tuple[str, ...]:
     return found
 
 
+def is_revoked(name: str, accesses: Iterable[Access]) -> bool:
+    """Returns whether the user is already revoked, so that another revocation changes nothing."""
+    return [each.revoked for each in accesses if each.name == name] == [True]
+
+
 def id_before(name: str) -> str:
     """Returns the ID that represents a user's certificates from before credential IDs existed."""
     return f"name:{name}"

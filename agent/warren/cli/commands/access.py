@@ -9,7 +9,7 @@ from pathlib import Path
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
-from warren.model.accesses import Access, AccessRole
+from warren.model.accesses import USER_NAME, Access, AccessRole, is_revoked
 from warren.model.errors import InvalidInput, NotFound
 
 
@@ -116,8 +116,7 @@ def issue(options: Options) -> int:
 def revoke(options: Options) -> int:
     """Revokes credentials, with effect from the next call."""
     with common.client(options) as client, common.results(options) as report:
-        if not options.unlisted:
-            _check_listed(options.access, client.list_accesses())
+        _check_revocable(options.access, client.list_accesses(), unlisted=options.unlisted)
         for access in dict.fromkeys(options.access):
             if options.dry_run:
                 result = "would be revoked"
@@ -131,11 +130,15 @@ def revoke(options: Options) -> int:
     return 0
 
 
-def _check_listed(requested: Sequence[str], accesses: Sequence[Access]) -> None:
-    """Rejects unknown names, so that a typo does not look like a successful revocation."""
+def _check_revocable(
+    requested: Sequence[str], accesses: Sequence[Access], *, unlisted: bool
+) -> None:
+    """Rejects unknown and revoked names, so that neither looks like a successful revocation."""
     known = {text for each in accesses for text in (each.name, each.id)}
     for access in requested:
-        if access not in known:
+        if is_revoked(access, accesses):
+            raise NotFound(f"credential {access} not found")
+        if access not in known and (not unlisted or USER_NAME.check(access)):
             similar = get_close_matches(access, known, n=1)
             suggestion = f"; did you mean {similar[0]}?" if similar else ""
             raise NotFound(f"credential {access} not found{suggestion}")

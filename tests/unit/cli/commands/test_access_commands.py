@@ -67,3 +67,15 @@ def test_a_legacy_certificate_is_revoked_by_user_name(warren: Run) -> None:
 @pytest.mark.parametrize("words", [("--valid", "5s"), ("--role", "king")])
 def test_invalid_credential_options_are_rejected(warren: Run, words: tuple[str, str]) -> None:
     assert warren("access", "issue", "ben", *words).code != 0
+
+
+@pytest.mark.parametrize("words", [(), ("--unlisted",)])
+def test_a_dry_run_of_a_repeated_revocation_fails_like_the_real_one(warren: Run, words) -> None:
+    warren("access", "issue", "vera")
+    warren("access", "revoke", "vera")
+
+    dry = warren("access", "revoke", "vera", *words, "--dry-run")
+    real = warren("access", "revoke", "vera", *words)
+
+    assert (dry.code, dry.out, dry.err) == (real.code, real.out, real.err)
+    assert dry.err == "warren: credential vera not found\n"
