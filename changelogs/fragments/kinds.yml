@@ -10,6 +10,7 @@ minor_changes:
   - Terraform - the resource ``warren_import`` is new.
 bugfixes:
   - CLI - ``rm`` checks all names before it removes the first object, instead of stopping halfway at a typo.
+  - CLI - ``node rm`` and its dry run refuse a list of nodes if one removal rules out the next.
   - CLI - commands that change something print JSON or YAML with ``-o``, where many printed text.
   - CLI - a character that the locale cannot encode is printed as an escape, instead of ending the command.
   - CLI - ``config update`` and ``secret update`` keep the value if they get only labels or ``--keep-versions``.

@@ -37,6 +37,7 @@ FIELDS_SINCE: Mapping[tuple[str, str], int] = {
     ("RunJobRequest", "expected_version"): 6,
     ("RestartServiceRequest", "exited_only"): 7,
     ("ReleaseVolumeRequest", "copy"): 7,
+    ("DeleteNodeRequest", "followed_by"): 7,
 }
 """The version of each field that was added to a request, unless a leader may ignore it."""
 

@@ -182,17 +182,21 @@ def remove(
     names: Iterable[str],
     delete: Delete,
     *,
+    check_together: Callable[[Sequence[str]], None] | None = None,
     wait: Callable[[str], object] | None = None,
     done: str = "{name}: removed",
 ) -> int:
     """Removes objects, after a dry run of each has shown that it exists and can be removed.
 
+    `check_together` is for a kind of which one removal can rule out the next.
     All removals start before `wait` is called for the first, so that they proceed together.
     """
     from warren.client import declarations, dry_run
 
     unique = tuple(dict.fromkeys(names))
     planned = _check(unique, delete) if len(unique) > 1 else {}
+    if planned and check_together:
+        check_together(unique)
     with common.results(options) as report:
         waiting = []
         for name in unique:

@@ -336,12 +336,25 @@ def rm(options: Options) -> int:
     """Removes nodes from the cluster."""
 
     def delete(name: str, dry_run: bool) -> "Deleted":
-        warnings = tuple(f"warning: {each}" for each in client.last_copy_warnings(name))
+        before = options.names[: options.names.index(name)]
+        warnings = tuple(f"warning: {each}" for each in client.last_copy_warnings(name, before))
         deleted = resources.deleter(client, kinds.NODE, force=options.force)(name, dry_run)
         return replace(deleted, warnings=warnings)
 
+    def check(names: Sequence[str]) -> None:
+        from warren.api import request_versions
+
+        since = request_versions.FIELDS_SINCE["DeleteNodeRequest", "followed_by"]
+        if request_versions.supported_by(client.get_cluster()) >= since:
+            client.check_node_removals(names[0], names[1:], force=options.force)
+        else:
+            common.print_stderr(
+                "warning: until all managers are upgraded, each node is checked on its own, "
+                "so one removal can still rule out the next"
+            )
+
     with common.client(options) as client:
-        return resources.remove(options, options.names, delete, done="{name}")
+        return resources.remove(options, options.names, delete, check_together=check, done="{name}")
 
 
 def join(options: Options) -> int:

@@ -64,3 +64,9 @@ class NodeCalls(RpcCalls):
         existed.
         """
         return self._rpc_changed("DeleteNode", name=name, force=force, dry_run=dry_run)
+
+    def check_node_removals(
+        self, first: str, others: Sequence[str] = (), *, force: bool = False
+    ) -> None:
+        """Raises FailedPrecondition unless the nodes can be removed in this order."""
+        self._send("DeleteNode", name=first, followed_by=others, force=force, dry_run=True)

@@ -142,8 +142,8 @@ class PushedImageCalls(RpcCalls):
             dry_run=dry_run,
         )
 
-    def last_copy_warnings(self, node: str) -> tuple[str, ...]:
-        """Returns a warning for each needed image that has no available copy without this node."""
+    def last_copy_warnings(self, node: str, removed_before: Sequence[str] = ()) -> tuple[str, ...]:
+        """Returns a warning for each needed image without an available copy on another node."""
         try:
             views = self.list_pushed_images()
             found = self._rpc("GetNode", NodeView, name=node).node if views else None
@@ -154,7 +154,7 @@ class PushedImageCalls(RpcCalls):
             f"{', '.join(view.used_by)}; unless a drain copies it first, push it again"
             for view in views
             if found is not None and found.id in view.image.holders and view.used_by
-            if set(view.nodes) <= {found.spec.name}
+            if set(view.nodes) <= {found.spec.name, *removed_before}
         )
 
 

@@ -5,7 +5,7 @@ managers count toward the quorum. The leader transfers leadership before it is d
 and the router then forwards the call to the new leader.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
@@ -20,6 +20,7 @@ from warren.core.views import object_views
 from warren.manager import time_slices
 from warren.manager.api import pages
 from warren.manager.api.action_plans import execute_planned
+from warren.manager.api.kind_api import state_after
 from warren.manager.api.move_images import MoveImageChecker
 from warren.manager.api.writes import (
     Decide,
@@ -186,12 +187,7 @@ class NodesApi:
             state: ClusterState, _: WriteOptions
         ) -> WriteIntent[warren_pb2.DeleteNodeResponse]:
             node = state.find_node(request.name)
-            if node is not None:
-                managers.check_removal(
-                    state, node, self._context.manager_set(), force=request.force
-                )
-                if not request.force:
-                    image_views.check_node_removal(state, node)
+            self._check_removals(state, [request.name, *request.followed_by], force=request.force)
             return WriteIntent(
                 command=RemoveNode(node_id=node.id, now=now) if node is not None else None,
                 version=state.index,
@@ -202,6 +198,19 @@ class NodesApi:
 
         await self._wait_other_managers(request.name)
         return await execute_write(self._context, options, decide)
+
+    def _check_removals(self, state: ClusterState, names: Sequence[str], *, force: bool) -> None:
+        """Raises FailedPrecondition unless the nodes can be removed one after the other."""
+        voting, previous = self._context.manager_set(), None
+        for name in names:
+            if previous is not None:
+                state = state_after(state, RemoveNode(node_id=previous.id, now=self._context.now()))
+                voting = replace(voting, voters=voting.voters - {previous.id})
+            previous = node = state.find_node(name)
+            if node is not None:
+                managers.check_removal(state, node, voting, force=force)
+                if not force:
+                    image_views.check_node_removal(state, node)
 
     async def _remove_log_member(self, node: Node | None) -> None:
         if node is not None and _is_manager(node.spec):

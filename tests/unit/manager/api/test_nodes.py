@@ -53,7 +53,7 @@ async def apply(
     return await NodesApi(kit.context).apply_node(request, ROOT)
 
 
-async def delete(kit: Kit, name: str, **options: bool) -> bool:
+async def delete(kit: Kit, name: str, **options) -> bool:
     request = warren_pb2.DeleteNodeRequest(name=name, **options)
     return (await NodesApi(kit.context).delete_node(request, ROOT)).changed
 
@@ -249,6 +249,16 @@ async def test_a_dead_manager_leaves_the_log_and_the_cluster() -> None:
         assert changed
         assert sorted(kit.state.nodes) == ["m1", "m2"]
         assert [member.node_id for member in kit.log.status().roster] == ["m1", "m2"]
+
+
+async def test_a_dry_run_checks_the_quorum_after_each_removal() -> None:
+    async with a_kit(THREE) as kit:
+        kit.log.set_members(*SEATS)
+        assert await delete(kit, "m3", force=True, dry_run=True, followed_by=["m2"])
+        with pytest.raises(FailedPrecondition, match="m1 is the only manager"):
+            await delete(kit, "m3", force=True, dry_run=True, followed_by=["m2", "m1"])
+
+        assert sorted(kit.state.nodes) == ["m1", "m2", "m3"]
 
 
 async def test_a_retried_removal_reports_changed() -> None:
