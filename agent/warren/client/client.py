@@ -391,6 +391,7 @@ class Client(
     def open_stream(self, method: str, start: warren_pb2.ExecStart) -> RunningCommand:
         """Starts a command or a copy. Used by `run` and by `client.copies`."""
         self._fit(start)
+        self._renew_before_stream()
         attempts = Attempts(method, self._timeout, self._origin)
 
         def explain(error: grpc.RpcError) -> WarrenError:
@@ -435,13 +436,18 @@ class Client(
     def _stream(self, method: str, request: Any, timeout: float | None) -> Iterator[Any]:
         """Yields a stream's messages. The call is retried only until the first one arrives."""
         self._fit(request)
+        self._renew_before_stream()
         attempts = Attempts(method, timeout, self._origin)
 
         def open_stream(call: Callable[..., Any]) -> tuple[Any, Any]:
             stream = call(request, timeout=attempts.left(), metadata=attempts.next_metadata())
             return stream, next(stream, None)
 
-        stream, message = self._retry(attempts, open_stream)
+        try:
+            stream, message = self._retry(attempts, open_stream)
+        except Unavailable:  # Callers reopen their streams without limit.
+            renewal.replace_if_expired(self)
+            raise
         self._open_calls += 1
         try:
             while message is not None:
@@ -452,6 +458,10 @@ class Client(
         finally:
             self._open_calls -= 1
             stream.cancel()
+
+    def _renew_before_stream(self) -> None:
+        if not self._open_calls:  # A renewal closes the connection.
+            renewal.renew(self)
 
     def _fit(self, request: Any) -> None:
         """Raises FailedPrecondition if an older leader would drop a part of the request."""

@@ -1,7 +1,8 @@
 """Renews the client certificate of a context automatically.
 
 A certificate is renewed when it is used in the last third of its lifetime, or when the cluster's CA
-or managers have changed. The context file stores the renewal time, so the certificate is not parsed
+or managers have changed: when the client is closed, and before it opens a stream, which would end
+with the credential. The context file stores the renewal time, so the certificate is not parsed
 before then. Errors are ignored and the next use tries again, because the certificate is still valid
 for a while.
 """
@@ -15,7 +16,7 @@ from warren.client import connection, contexts
 from warren.client.answers import OperatorCertificate
 from warren.client.connection import Connection
 from warren.client.contexts import Context
-from warren.model.errors import WarrenError
+from warren.model.errors import Unauthenticated, WarrenError
 from warren.model.services import Secret
 
 
@@ -61,6 +62,28 @@ def is_renewable(client: _RenewableClient) -> bool:
         name = client.connection.context
         return bool(name and contexts.load(name).renew_at)
     return False
+
+
+def replace_if_expired(client: _RenewableClient) -> None:
+    """Switches from an expired certificate to the one that its context has by now.
+
+    Raises Unauthenticated if there is no other one, since no retry could succeed.
+    """
+    from warren.pki import certificates
+
+    old = new = client.connection
+    try:
+        ends = old.credentials and certificates.valid_until(old.credentials.client_cert)
+    except ValueError:  # The caller's own error explains a certificate that cannot be parsed.
+        return
+    if not ends or datetime.now(UTC) < ends:
+        return
+    if old.context:
+        with suppress(WarrenError):
+            new = connection.resolve(connection.ConnectionOptions(context=old.context))
+    if new.credentials == old.credentials:
+        raise Unauthenticated(f"the client certificate ({old.source}) has expired")
+    client.go_on_with(new)
 
 
 def renew(client: _RenewableClient, now: datetime | None = None) -> bool:

@@ -8,6 +8,8 @@ import hashlib
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from datetime import datetime
+from functools import lru_cache
 from typing import Any
 from urllib.parse import quote, unquote
 
@@ -39,6 +41,8 @@ class ApiCaller:
     roles: frozenset[str] = frozenset()
     access: str = ""
     """The ID of the credential that a user's certificate belongs to. Legacy ones have none."""
+    expires_at: datetime | None = None
+    """The expiry of a certificate that belongs to no credential. A connection can outlive it."""
     forwarded: bool = False
     """True if a manager forwarded the call, in which case it must not be forwarded again."""
     via: str = ""
@@ -97,6 +101,7 @@ def caller_of(context: grpc.aio.ServicerContext[Any, Any]) -> ApiCaller:
         name=unquote(name),
         roles=frozenset(roles),
         access=str(metadata.get(ACCESS_KEY, "")),
+        expires_at=None,
         forwarded=True,
         via=direct.name,
     )
@@ -107,6 +112,31 @@ def forwarding_metadata(caller: ApiCaller) -> tuple[tuple[str, str], ...]:
     claim = ",".join((quote(caller.name), *sorted(caller.roles)))
     origin = ((status.ORIGIN_KEY, quote(caller.origin)),) if caller.origin else ()
     return (FORWARDED_KEY, claim), (ACCESS_KEY, caller.access), *origin
+
+
+def authorized(method: Method, caller: ApiCaller, state: ClusterState, now: datetime) -> ApiCaller:
+    """Returns the caller with its current roles, or raises the reason why it may not call."""
+    caller = authenticated(caller, state, now)
+    require(caller, method)
+    return caller
+
+
+def authenticated(caller: ApiCaller, state: ClusterState, now: datetime) -> ApiCaller:
+    """Works like `with_current_roles`, and raises Unauthenticated if the credential has expired.
+
+    The credential's expiry counts, and not the certificate's, so a renewal extends open calls.
+    """
+    caller = with_current_roles(caller, state)
+    access = state.accesses.get(caller.access)
+    require_unexpired(caller.name, access.expires_at if access else caller.expires_at, now)
+    return caller
+
+
+def require_unexpired(name: str, expires_at: datetime | None, now: datetime) -> None:
+    """Raises Unauthenticated if a user's credential has expired."""
+    if expires_at is not None and expires_at <= now:
+        when = f"{expires_at:%Y-%m-%d at %H:%M} UTC"
+        raise Unauthenticated(f"the credential of {name} expired on {when}")
 
 
 def require(caller: ApiCaller, method: Method) -> None:
@@ -194,5 +224,17 @@ def _peer(context: grpc.aio.ServicerContext[Any, Any]) -> ApiCaller:
     pem = b"".join(context.auth_context().get("x509_pem_cert", ()))
     if not pem:
         return ApiCaller()
-    subject = certificates.subject_of(pem.decode())
-    return ApiCaller(name=subject.name, roles=frozenset(subject.roles), access=subject.access)
+    return holder_of(pem.decode())
+
+
+@lru_cache(maxsize=256)
+def holder_of(certificate: str) -> ApiCaller:
+    """Returns the caller that a verified certificate identifies."""
+    subject = certificates.subject_of(certificate)
+    is_legacy = OPERATOR in subject.roles and not subject.access
+    return ApiCaller(
+        name=subject.name,
+        roles=frozenset(subject.roles),
+        access=subject.access,
+        expires_at=certificates.valid_until(certificate) if is_legacy else None,
+    )

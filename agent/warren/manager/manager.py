@@ -161,6 +161,7 @@ class Manager:
         async with asyncio.TaskGroup() as group:
             loops = [
                 group.create_task(self._loop_monitor.run()),
+                group.create_task(self._router.open_calls.run()),
                 group.create_task(self._leadership.run()),
                 group.create_task(self._join(stop)),
                 group.create_task(follow_moves(self._context, self._forwarder.call_manager)),

@@ -1,6 +1,6 @@
 """Defines user credentials. Node certificates are not covered here."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum
@@ -16,6 +16,8 @@ USER_NAME = Pattern(
 )
 CONTROLS_MAX = 100
 """The maximum number of kinds that one credential controls."""
+EXPIRED_RETENTION = timedelta(days=7)
+"""The longest time for which an expired credential is still stored and listed."""
 DEPLOYER_VERSION = 6
 """The command set version that introduced the role deployer."""
 # These names were released. Warren no longer uses them.
@@ -62,6 +64,13 @@ class Access:
     controls: tuple[str, ...] = ()
     """The custom resource kinds whose status it may write, and whose removals it may finish."""
 
+    @property
+    def kept_until(self) -> datetime:
+        """The time at which it is deleted. Short-lived credentials must not pile up."""
+        if self.revoked:
+            return self.expires_at
+        return self.expires_at + min(self.valid, EXPIRED_RETENTION)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AccessToken:
@@ -98,6 +107,13 @@ def controlled_kinds(kinds: Iterable[str], role: AccessRole) -> tuple[str, ...]:
         message = f"requires the role deployer or operator, but the role is {role.value}"
         raise InvalidInput(message, path="controls")
     return found
+
+
+def without_replaced(accesses: Collection[Access], now: datetime) -> list[Access]:
+    """Leaves out each expired credential whose user has been given a newer one."""
+    by_age = sorted(accesses, key=lambda each: each.issued_at)
+    newest = {each.name: each for each in by_age if not each.revoked}
+    return [each for each in accesses if now < each.expires_at or newest.get(each.name) is each]
 
 
 def is_revoked(name: str, accesses: Iterable[Access]) -> bool:

@@ -11,9 +11,17 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
-from warren.client import Client
+from warren.client import Client, issuing
 from warren.client.commands import finish
-from warren.model.errors import DeadlineExceeded, DriverError, InvalidInput, NotFound
+from warren.client.connection import Connection, Credentials
+from warren.model.accesses import AccessRole
+from warren.model.errors import (
+    DeadlineExceeded,
+    DriverError,
+    InvalidInput,
+    NotFound,
+    PermissionDenied,
+)
 from warren.model.nodes import NodeRole, NodeSpec
 from warren.model.services import ServiceSpec
 from warren.testing.fake_commands import FakeCommands
@@ -103,6 +111,27 @@ def test_a_signal_overtakes_input_that_is_not_read(client: Client, commands: Fak
     assert (list(parts), running.exit_code) == ([], 130)
     wait_until(lambda: not processes_with(mark), "what it started is gone, too")
     feeder.join()
+
+
+def test_a_revocation_stops_the_commands_and_the_follower_says_why(
+    cluster: tuple[Host, FakeCommands], client: Client, commands: FakeCommands
+) -> None:
+    issued = issuing.issue(client, "anna", role=AccessRole.OPERATOR, valid=timedelta(days=1))
+    credentials = Credentials(
+        ca_cert=issued.ca_cert, client_cert=issued.client_cert, client_key=issued.client_key
+    )
+    follower = tuple(each for each in issued.endpoints if f"{cluster[0].address}:" in each)
+    with Client(Connection(endpoints=follower, credentials=credentials, source="test")) as anna:
+        idle, unread = anna.run("db", ["cat"], has_input=True), anna.run("db", ["yes"])
+        events = anna.events(follow=True)
+        next(events)
+
+        client.revoke_access("anna")
+
+        wait_until(lambda: not commands.running, "the commands have ended")
+        for stream in (idle, unread, events, anna.events(timeout=20)):
+            with pytest.raises(PermissionDenied, match="the credential of anna was revoked"):
+                list(stream)
 
 
 def test_a_client_disconnect_stops_the_command(client: Client, commands: FakeCommands) -> None:

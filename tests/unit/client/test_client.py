@@ -23,6 +23,7 @@ from warren.model.errors import (
     InvalidInput,
     NotFound,
     OutcomeUnknown,
+    Unauthenticated,
     Unavailable,
     WarrenError,
 )
@@ -335,6 +336,16 @@ def test_an_expired_certificate_is_recognized(manager: InMemoryManager) -> None:
     error = _failure(_connection(expired, endpoint))
 
     assert str(error) == f"{endpoint}: the client certificate (context demo) has expired"
+
+
+def test_a_stream_does_not_wait_for_an_expired_certificate(manager: InMemoryManager) -> None:
+    expired = _operator(manager.authority, now=_now() - timedelta(days=400))
+
+    with (
+        Client(_connection(expired, manager.listen_tls())) as client,
+        pytest.raises(Unauthenticated, match=r"\(context demo\) has expired"),
+    ):
+        next(client.events(follow=True, timeout=20))
 
 
 def test_an_invalid_key_is_recognized(manager: InMemoryManager) -> None:

@@ -95,7 +95,8 @@ def view(state: ClusterState, acked_steps: AckedSteps) -> CaRotationView | None:
     late = {
         access.name
         for access in state.accesses.values()
-        if not access.revoked and access.expires_at - access.valid < rotation.since
+        if not access.revoked
+        and access.expires_at - access.valid < rotation.since < access.expires_at
     }
     return CaRotationView(
         phase=rotation.phase,

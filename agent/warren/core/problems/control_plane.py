@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from warren.core.problems.problem import Kind, Problem, Severity, Subject, expiry
-from warren.model import cluster_warnings
+from warren.model import accesses, cluster_warnings
 from warren.model.accesses import Access
 from warren.model.views import ClusterView, NodeView
 from warren.state.cluster import ClusterState
@@ -15,7 +15,6 @@ CERTIFICATE_WARNING = timedelta(days=14)
 """The remaining lifetime at which a node certificate or a credential is reported."""
 CREDENTIAL_LIFETIME_MIN = timedelta(days=7)
 """The lifetime below which a credential is meant to expire, such as the token of one pipeline."""
-EXPIRED_CREDENTIAL_LISTED = timedelta(days=7)
 LAG_ENTRIES_MAX = 1000
 SYNC_P99_MAX = timedelta(milliseconds=100)
 
@@ -43,7 +42,7 @@ def find(state: ClusterState, facts: ManagerFacts, now: datetime) -> Iterator[Pr
     yield from _this_manager(facts, now)
     for manager in facts.cluster.managers:
         yield from _manager(manager, facts)
-    for access in state.accesses.values():
+    for access in accesses.without_replaced(state.accesses.values(), now):
         yield from _credential(access, now)
 
 
@@ -105,7 +104,7 @@ def _credential(access: Access, now: datetime) -> Iterator[Problem]:
     if access.revoked or access.valid < CREDENTIAL_LIFETIME_MIN:
         return
     remaining = access.expires_at - now
-    if -EXPIRED_CREDENTIAL_LISTED < remaining < min(CERTIFICATE_WARNING, access.valid / 4):
+    if now < access.kept_until and remaining < min(CERTIFICATE_WARNING, access.valid / 4):
         form = "token" if access.token_hash else "certificate"
         message = f"the {form} {expiry(access.expires_at, now)}; replace or revoke it"
         yield Subject(Kind.CREDENTIAL, access.name).warning(message)

@@ -129,13 +129,13 @@ def _is_expired(task: Task, now: datetime) -> bool:
 
 
 def _expired_credentials(state: ClusterState, now: datetime) -> Decision:
-    """Deletes expired credentials. Their certificates grant no access, with or without a record."""
+    """Deletes expired credentials. They grant no access, with or without a record."""
     expired, wake_ups = [], []
     for access in sorted(state.accesses.values(), key=lambda access: access.id):
-        if access.expires_at <= now:
+        if access.kept_until <= now:
             expired.append(RemoveAccess(access_id=access.id))
         else:
-            wake_ups.append(access.expires_at)
+            wake_ups.append(access.kept_until)
     return Decision(commands=tuple(expired), wake_at=earliest(wake_ups))
 
 

@@ -62,14 +62,11 @@ def create_app(
 
     async def events(request: Request) -> Response:
         """Streams events to callers that may call the `Events` RPC."""
-        caller, service = await authenticator.of(request), request.query_params.get("service", "")
-
-        def require() -> None:
-            router.local_state(methods.control("Events"), caller)
-            authenticator.require_unexpired(caller)
-
-        require()
-        return streams.events(feed.frames(_last_event(request), service, require))
+        caller = authenticator.verified(await authenticator.of(request))
+        method, service = methods.control("Events"), request.query_params.get("service", "")
+        router.local_state(method, caller)
+        frames = feed.frames(_last_event(request), service)
+        return streams.events(router.open_calls.stream(method, caller, frames))
 
     routes = [
         Route(f"{PREFIX}/openapi.json", _OpenApiDocument().handle, methods=["GET"]),
@@ -179,7 +176,8 @@ class _Sessions:
     async def _authenticate(self, request: Request) -> ApiCaller:
         match bodies.parse(await bodies.read(request, bodies.SIGN_IN)):
             case {"code": str(code), **rest} if not rest:
-                return self._codes.redeem(code)
+                login = logins.login_of(self._codes.redeem(code), self._context.now())
+                return self._authenticator.verified(login.caller)
             case {"token": str(token), **rest} if not rest:
                 return await self._authenticator.by_token(token)
             case _:
@@ -187,7 +185,7 @@ class _Sessions:
 
     async def show(self, request: Request) -> Response:
         """Returns the signed-in user."""
-        caller = await self._authenticator.of(request)
+        caller = self._authenticator.verified(await self._authenticator.of(request))
         return json_response(self._session_body(caller, self._login(request)))
 
     async def end(self, request: Request) -> Response:

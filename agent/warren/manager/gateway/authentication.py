@@ -10,7 +10,6 @@ import re
 from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import replace
-from datetime import datetime
 
 from starlette.requests import Request
 
@@ -39,11 +38,13 @@ class Authenticator:
         self._context = context
 
     async def of(self, request: Request) -> ApiCaller:
-        """Returns the request's caller. Raises Unauthenticated without a valid credential."""
+        """Returns the request's caller. Raises Unauthenticated if it presents no credential.
+
+        Whether that of a cookie or a certificate is still valid is left to the router.
+        """
         if (token := _bearer_token(request)) is not None:
             await self._wait_access(token.id)
         caller = self._identify(request)
-        self.require_unexpired(caller)
         if key := request.headers.get("idempotency-key", ""):
             if not _CALL.fullmatch(key):
                 message = "must be 1 to 64 letters, digits, hyphens or underscores"
@@ -54,12 +55,22 @@ class Authenticator:
     def is_authenticated(self, request: Request) -> bool:
         """Returns whether the request's credentials are valid in this manager's current state."""
         try:
-            caller = self._identify(request)
-            self.require_unexpired(caller)
-            authorization.with_current_roles(caller, self._context.store.state)
-        except (Unauthenticated, PermissionDenied):
+            self.verified(self._identify(request))
+        except Unauthenticated:
             return False
         return True
+
+    def verified(self, caller: ApiCaller) -> ApiCaller:
+        """Returns the caller with its current roles.
+
+        Raises Unauthenticated if its credential was revoked or has expired, which signs a browser
+        out.
+        """
+        try:
+            state = self._context.store.state
+            return authorization.authenticated(caller, state, self._context.now())
+        except PermissionDenied as error:
+            raise Unauthenticated(error.message) from error
 
     def _identify(self, request: Request) -> ApiCaller:
         if (token := _bearer_token(request)) is not None:
@@ -72,11 +83,10 @@ class Authenticator:
                 if not certificate:
                     raise
         if certificate:
-            subject = certificates.subject_of(certificates.pem_from_der(certificate))
-            roles = frozenset(subject.roles)
-            if PEER in roles:
+            caller = authorization.holder_of(certificates.pem_from_der(certificate))
+            if PEER in caller.roles:
                 raise Unauthenticated("the certificate of a peer cluster is not valid here")
-            return ApiCaller(name=subject.name, roles=roles, access=subject.access)
+            return caller
         if request.state.has_untrusted_certificate:
             raise Unauthenticated(
                 "the client certificate has expired or was not issued by this cluster's CA; sign "
@@ -100,7 +110,8 @@ class Authenticator:
         access = self._context.store.state.accesses.get(token.id)
         if access is None or not hmac.compare_digest(access.token_hash, token.secret_hash):
             raise Unauthenticated("this token was revoked or belongs to another cluster")
-        return ApiCaller(name=access.name, roles=frozenset({access.role.value}), access=access.id)
+        roles = frozenset({access.role.value})
+        return self.verified(ApiCaller(name=access.name, roles=roles, access=access.id))
 
     async def _wait_access(self, access_id: str) -> None:
         """Waits briefly for a new credential to replicate to this manager."""
@@ -109,14 +120,6 @@ class Authenticator:
             async with asyncio.timeout(_REPLICATION_TIMEOUT):
                 while access_id not in store.state.accesses:
                     await store.changes.wait_newer(store.changes.count)
-
-    def require_unexpired(self, caller: ApiCaller) -> None:
-        """Raises Unauthenticated if the caller's credential has expired."""
-        access = self._context.store.state.accesses.get(caller.access)
-        if access is not None and access.expires_at <= self._context.now():
-            raise Unauthenticated(
-                f"the credential of {access.name} expired {_format_time(access.expires_at)}"
-            )
 
 
 def require_host(host: str, known: Collection[str]) -> None:
@@ -159,7 +162,3 @@ def _bearer_token(request: Request) -> access_tokens.ParsedAccessToken | None:
     if kind.lower() != "bearer":
         raise Unauthenticated("send the token as `Authorization: Bearer TOKEN`")
     return access_tokens.parse(text)
-
-
-def _format_time(moment: datetime) -> str:
-    return f"on {moment:%Y-%m-%d at %H:%M} UTC"

@@ -7,7 +7,7 @@ manager receives what it missed. A client that has missed too much is told to re
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncGenerator, Callable, Iterable, Iterator, Mapping
+from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import islice
@@ -17,7 +17,6 @@ from warren.core.placement import rankings
 from warren.manager.context import ManagerContext
 from warren.manager.gateway import streams
 from warren.model import kinds
-from warren.model.errors import WarrenError
 from warren.model.events import Event
 from warren.reports import change_reports
 from warren.state import maps
@@ -86,10 +85,8 @@ class ChangeFeed:
         )
         self._newest.set(self._newest.value + 1)
 
-    async def frames(
-        self, after: int | None, service: str = "", require: Callable[[], None] = lambda: None
-    ) -> AsyncGenerator[bytes, None]:
-        """Yields server-sent events for one client, until `require` raises an error.
+    async def frames(self, after: int | None, service: str = "") -> AsyncGenerator[bytes, None]:
+        """Yields server-sent events for one client.
 
         `after` is the last index that the client received. `service` limits events to one service.
         """
@@ -103,10 +100,6 @@ class ChangeFeed:
         else:
             yield streams.event("reset", {"index": index}, index)
         while True:
-            try:
-                require()
-            except WarrenError:  # The client gets the reason when it reconnects.
-                return
             newest = self._newest.value
             missed = newest - number
             if missed > len(self._transitions):

@@ -23,9 +23,18 @@ KEEPALIVE = b": alive\n\n"
 _HEADERS = {"cache-control": "no-store", "x-accel-buffering": "no"}
 
 
-def events(frames: AsyncIterator[bytes]) -> Response:
-    """Returns a response that streams already encoded frames."""
-    return StreamingResponse(frames, media_type=EVENTS, headers=_HEADERS)
+def events(frames: AsyncGenerator[bytes, None]) -> Response:
+    """Returns a response that streams already encoded frames, and the error that ends them."""
+
+    async def with_failure() -> AsyncIterator[bytes]:
+        try:
+            async with aclosing(frames):
+                async for frame in frames:
+                    yield frame
+        except WarrenError as error:
+            yield event("failure", error_responses.error_body(error))
+
+    return StreamingResponse(with_failure(), media_type=EVENTS, headers=_HEADERS)
 
 
 def event(name: str, data: Any, number: int | None = None) -> bytes:

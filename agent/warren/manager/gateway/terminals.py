@@ -106,12 +106,13 @@ class Terminals:
         outputs = self._router.handle_duplex(method, terminal.inputs(), terminal.caller)
         self._open[terminal.id] = terminal
         try:
-            await _first_of(
-                terminal.relay(outputs, lines),
-                terminal.wait_signed_out(),
-                self._supervise(terminal),
-                lines.wait_disconnected(),
-            )
+            # The relay may be waiting for its client, and would not see the stream's error.
+            async with self._router.open_calls.supervising(method, terminal.caller):
+                await _first_of(
+                    terminal.relay(outputs, lines),
+                    terminal.wait_abandoned(),
+                    lines.wait_disconnected(),
+                )
         finally:
             del self._open[terminal.id]
 
@@ -121,18 +122,6 @@ class Terminals:
             raise Unavailable(f"{caller.name} has {own} open terminals on this manager; close one")
         if len(self._open) >= TERMINALS_MAX:
             raise Unavailable(f"this manager has {TERMINALS_MAX} open terminals; use another one")
-
-    async def _supervise(self, terminal: "_Terminal") -> NoReturn:
-        """Raises an error once the credential is no longer valid or the terminal is idle."""
-        changes = self._context.store.changes
-        while True:
-            count = changes.count
-            self._router.local_state(_EXEC, terminal.caller)
-            self._authenticator.require_unexpired(terminal.caller)
-            terminal.require_active()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(_CHECK_INTERVAL):
-                    await changes.wait_newer(count)
 
 
 class _Terminal:
@@ -163,16 +152,20 @@ class _Terminal:
     def belongs_to(self, caller: ApiCaller) -> bool:
         return (caller.name, caller.access) == (self.caller.name, self.caller.access)
 
-    def require_active(self) -> None:
-        now = self._now()
-        if now - max(self._input_at, self._output_at) >= IDLE_TIMEOUT:
-            raise DeadlineExceeded(f"the terminal was idle for {format_duration(IDLE_TIMEOUT)}")
-        if now - self._input_at >= UNATTENDED_TIMEOUT:
-            raise DeadlineExceeded(f"nothing was typed for {format_duration(UNATTENDED_TIMEOUT)}")
-
-    async def wait_signed_out(self) -> NoReturn:
-        await self.signed_out.wait()
-        raise Unauthenticated("you signed out")
+    async def wait_abandoned(self) -> NoReturn:
+        """Raises an error once the terminal is idle or its user has signed out."""
+        while True:
+            idle_at = max(self._input_at, self._output_at) + IDLE_TIMEOUT
+            unattended_at, now = self._input_at + UNATTENDED_TIMEOUT, self._now()
+            if now >= idle_at:
+                raise DeadlineExceeded(f"the terminal was idle for {format_duration(IDLE_TIMEOUT)}")
+            if now >= unattended_at:
+                limit = format_duration(UNATTENDED_TIMEOUT)
+                raise DeadlineExceeded(f"nothing was typed for {limit}")
+            with suppress(TimeoutError):
+                async with asyncio.timeout(_CHECK_INTERVAL):
+                    await self.signed_out.wait()
+                    raise Unauthenticated("you signed out")
 
     async def acknowledge(self, received: int) -> None:
         self._received = max(self._received, received)

@@ -4,9 +4,10 @@ The router does this for all methods, so no handler needs to, and none can forge
 """
 
 import logging
+from collections.abc import Awaitable, Callable
 from typing import NoReturn
 
-from warren.api.methods import Method
+from warren.api.methods import NODES, PEER, Method
 from warren.manager import authorization
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
@@ -19,11 +20,16 @@ logger = logging.getLogger(__name__)
 class Authorizer:
     """Checks that the caller of a method is allowed to call it."""
 
-    def __init__(self, context: ManagerContext) -> None:
+    def __init__(
+        self,
+        context: ManagerContext,
+        catch_up: Callable[[], Awaitable[ClusterState]] | None = None,
+    ) -> None:
+        """`catch_up` returns a state with all acknowledged writes, also on a follower."""
         self._context = context
+        self._catch_up = catch_up or context.store.barrier
 
-    @staticmethod
-    def precheck(method: Method, caller: ApiCaller, address: str = "") -> None:
+    def precheck(self, method: Method, caller: ApiCaller, address: str = "") -> None:
         """Checks the roles that the caller has presented, which needs no leader.
 
         Raises PermissionDenied or Unauthenticated if they do not allow the call. `address` is the
@@ -35,29 +41,31 @@ class Authorizer:
             )
         try:
             authorization.require(caller, method)
+            authorization.require_unexpired(caller.name, caller.expires_at, self._context.now())
         except (PermissionDenied, Unauthenticated) as error:
             _reject(method, caller, error, address)
 
     async def authorize(self, method: Method, caller: ApiCaller) -> ApiCaller:
         """Authorizes the caller just before the call is handled, and returns its current roles.
 
-        The local state may not yet show a node that has just joined or been promoted, so a
-        rejection is checked again after a read barrier.
+        The local state may not yet show a new credential, or a node that has just joined or been
+        promoted, so a rejection is checked again in the newest state. A follower sends a rejected
+        node or peer on to the leader instead.
         """
         store = self._context.store
         try:
-            return _authorized(method, caller, store.state)
-        except (PermissionDenied, Unavailable):
-            newest = await store.barrier()
+            return authorization.authorized(method, caller, store.state, self._context.now())
+        except (PermissionDenied, Unauthenticated, Unavailable):
+            newest = await (store.barrier() if caller.roles & {*NODES, PEER} else self._catch_up())
         try:
-            return _authorized(method, caller, newest)
-        except PermissionDenied as error:
+            return authorization.authorized(method, caller, newest, self._context.now())
+        except (PermissionDenied, Unauthenticated) as error:
             _reject(method, caller, error)
 
     def state_for(self, method: Method, caller: ApiCaller) -> ClusterState:
-        """Returns the local state, or raises PermissionDenied if it does not allow the call."""
+        """Returns the local state, or raises the reason why it does not allow the call."""
         state = self._context.store.state
-        _authorized(method, caller, state)
+        authorization.authorized(method, caller, state, self._context.now())
         return state
 
 
@@ -72,9 +80,3 @@ def _reject(method: Method, caller: ApiCaller, error: Exception, address: str = 
     call = {"caller": caller.name, "origin": origin, "method": method.name}
     logger.warning("rejected %s from %s: %s", method.name, who, error, extra=call)
     raise error
-
-
-def _authorized(method: Method, caller: ApiCaller, state: ClusterState) -> ApiCaller:
-    caller = authorization.with_current_roles(caller, state)
-    authorization.require(caller, method)
-    return caller

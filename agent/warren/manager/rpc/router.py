@@ -22,13 +22,14 @@ from google.protobuf.message import Message
 from warren.api import context_fingerprint, convert, methods, request_versions, status, warren_pb2
 from warren.api.methods import Method
 from warren.manager import authorization
-from warren.manager.authorization import ApiCaller
+from warren.manager.authorization import ROOT, ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.rpc import retry_policy
 from warren.manager.rpc.access_marks import AccessMark
 from warren.manager.rpc.authorizer import Authorizer
 from warren.manager.rpc.call_results import CallResults
 from warren.manager.rpc.forwarding import Forwarder
+from warren.manager.rpc.open_calls import OpenCalls
 from warren.model.errors import LeaderMoved, OutcomeUnknown, Unavailable, WarrenError
 from warren.model.views import ClusterView
 from warren.state.cluster import ClusterState
@@ -39,6 +40,10 @@ logger = logging.getLogger(__name__)
 LEADER_TIMEOUT = timedelta(seconds=4)
 """The time that a call waits for an election before it fails as Unavailable."""
 
+_UNARY_GRACE = 1.0
+"""The seconds in which a unary call may finish after its caller has lost access. The call itself
+may be the revocation.
+"""
 _RETRY_DELAY = 0.05
 """The seconds between attempts, unless the state changes sooner."""
 _DEADLINE_MARGIN = 0.2
@@ -75,7 +80,8 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
     ) -> None:
         self._context = context
         self._forwarder = forwarder
-        self._authorizer = Authorizer(context)
+        self._authorizer = Authorizer(context, self._catch_up)
+        self.open_calls = OpenCalls(context)
         self._mark = AccessMark(context)
         self._rpc_handlers = handlers
         self._results = CallResults()
@@ -102,23 +108,21 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         call = self._call(method, data, caller, timeout)
         if call.handler.stale is not None and call.handler.stale(data):
             return await self._handle_locally(call.handler, data, call.caller)
-        return await self._call_with_retries(call)
+        return await self._supervised_call(call)
 
     def handle_stream(
         self, method: Method, data: bytes, caller: ApiCaller, timeout: float | None = None
     ) -> AsyncGenerator[bytes, None]:
         """Handles a streaming call from an authenticated caller that did not arrive over gRPC."""
-        return self._stream(self._call(method, data, caller, timeout))
+        return self._supervised_stream(self._call(method, data, caller, timeout))
 
-    async def handle_duplex(
+    def handle_duplex(
         self, method: Method, requests: AsyncIterator[bytes], caller: ApiCaller
     ) -> AsyncGenerator[bytes, None]:
         """Handles a bidirectional stream of an authenticated caller that is not a gRPC client."""
         handler = self._rpc_handlers[method.path]
-        messages = await self._open_duplex(handler, requests, self._admit(handler, caller))
-        async with aclosing(messages):
-            async for message in messages:
-                yield message
+        caller = self._admit(handler, caller)
+        return self.open_calls.stream(method, caller, self._exchange(handler, requests, caller))
 
     async def read(self, method: Method, caller: ApiCaller, *, stale: bool) -> ClusterState:
         """Authorizes the caller for `method`, and returns the state to build its response from.
@@ -133,6 +137,15 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
     def local_state(self, method: Method, caller: ApiCaller) -> ClusterState:
         """Returns the local, possibly stale, state if it allows the caller to call `method`."""
         return self._authorizer.state_for(method, caller)
+
+    async def _catch_up(self) -> ClusterState:
+        """Returns a state with all acknowledged writes. The calls that it allows are supervised."""
+        if self._context.is_leader():
+            await self._context.store.barrier()
+        else:
+            await self._wait_index((await self._cluster(ROOT)).index)
+        self.open_calls.review()
+        return self._context.store.state
 
     async def _cluster(self, caller: ApiCaller) -> warren_pb2.ClusterView:
         """Returns the leader's view of the cluster."""
@@ -195,7 +208,7 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
                 caller = self._enter(handler, context)
                 if handler.stale is not None and handler.stale(data):
                     return await self._handle_locally(handler, data, caller)
-                answer = await self._call_with_retries(
+                answer = await self._supervised_call(
                     _Call(handler, data, caller, context.time_remaining)
                 )
                 if caller.access and not caller.forwarded:
@@ -213,6 +226,12 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         mark = ((context_fingerprint.KEY, self._mark.newest()),)
         leader = self._context.leader() if method.leader and not self._context.is_leader() else None
         return mark if leader is None else (*mark, (status.LEADER_KEY, leader.for_clients))
+
+    async def _supervised_call(self, call: "_Call") -> bytes:
+        # The call may be the one that removes the manager that has forwarded it.
+        caller = replace(call.caller, via="")
+        async with self.open_calls.supervising(call.handler.method, caller, _UNARY_GRACE):
+            return await self._call_with_retries(call)
 
     async def _call_with_retries(self, call: "_Call") -> bytes:
         """Handles or forwards a call, and retries after leader changes within the deadline.
@@ -265,14 +284,17 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         async def serve(data: bytes, context: Context) -> AsyncIterator[bytes]:
             try:
                 caller = self._enter(handler, context)
-                messages = self._stream(_Call(handler, data, caller, context.time_remaining))
-                async with aclosing(messages):
+                call = _Call(handler, data, caller, context.time_remaining)
+                async with aclosing(self._supervised_stream(call)) as messages:
                     async for message in messages:
                         yield message
             except Exception as error:  # noqa: BLE001 - every error becomes a status
                 await abort_with_error(context, handler.method.path, error)
 
         return serve
+
+    def _supervised_stream(self, call: "_Call") -> AsyncGenerator[bytes, None]:
+        return self.open_calls.stream(call.handler.method, call.caller, self._stream(call))
 
     async def _stream(self, call: "_Call") -> AsyncGenerator[bytes, None]:
         """Handles or forwards a streaming call. A resumable one continues with the next leader."""
@@ -315,7 +337,8 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         async def serve(requests: AsyncIterator[bytes], context: Context) -> AsyncIterator[bytes]:
             try:
                 caller = self._enter(handler, context)
-                messages = await self._open_duplex(handler, requests, caller, context)
+                source = self._exchange(handler, requests, caller, context)
+                messages = self.open_calls.stream(handler.method, caller, source)
                 async with aclosing(messages):
                     async for message in messages:
                         yield message
@@ -324,23 +347,28 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
 
         return serve
 
-    async def _open_duplex(
+    async def _exchange(
         self,
         handler: RpcHandler,
         requests: AsyncIterator[bytes],
         caller: ApiCaller,
         context: Context | None = None,
     ) -> AsyncGenerator[bytes, None]:
-        """Returns the responses of the local handler, or those of the leader."""
+        """Yields the responses of the local handler, or those of the leader."""
         assert handler.duplex is not None
         time_remaining = context.time_remaining if context is not None else lambda: None
         retry_deadline = self._retry_deadline(time_remaining())
         if not await self._should_handle_locally(handler, caller, retry_deadline):
-            return self._forwarder.duplex(handler.method.path, requests, caller, time_remaining())
-        caller = await self._authorizer.authorize(handler.method, caller)
-        if context is not None:
-            await context.send_initial_metadata(((status.SESSION_KEY, "open"),))
-        return handler.duplex(requests, caller)
+            remaining = time_remaining()
+            messages = self._forwarder.duplex(handler.method.path, requests, caller, remaining)
+        else:
+            caller = await self._authorizer.authorize(handler.method, caller)
+            if context is not None:
+                await context.send_initial_metadata(((status.SESSION_KEY, "open"),))
+            messages = handler.duplex(requests, caller)
+        async with aclosing(messages):
+            async for message in messages:
+                yield message
 
     def _session(self, handler: RpcHandler) -> Any:
         assert handler.session is not None

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from warren.core.problems import report
 from warren.core.problems.control_plane import ManagerFacts
+from warren.core.services import reaper
 from warren.core.views import object_views
 from warren.model import cluster_warnings
 from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec
@@ -165,6 +166,19 @@ def test_the_ca_the_node_certificate_and_lasting_credentials_are_listed_before_t
         "warning credential anna: the certificate expires at 2026-06-02 12:00 UTC; replace or "
         "revoke it",
     ]
+
+
+def test_an_expired_credential_outlasts_the_reaper_until_it_is_replaced() -> None:
+    ended = replace(an_access("ci", expires_at=NOON - 6 * DAY), issued_at=NOON - 36 * DAY)
+    successor = replace(an_access("ci"), id="successor")
+
+    listed = []
+    for state in (a_state(accesses=[ended]), a_state(accesses=[ended, successor])):
+        assert reaper.decide(state, NOON).commands == ()
+        listed.append(found(state))
+
+    expired = "the certificate expired at 2026-05-26 12:00 UTC; replace or revoke it"
+    assert listed == [[f"warning credential ci: {expired}"], []]
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,9 @@
 """Tests what the reaper deletes from the state, and what it must keep."""
 
 from dataclasses import replace
+from datetime import timedelta
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from warren.core.base.decisions import Decision
@@ -149,8 +151,15 @@ def _created(decision: Decision) -> list[int]:
     return [c.task.slot for c in decision.commands if isinstance(c, CreateTask)]
 
 
-def test_deletes_expired_credentials_and_wakes_up_for_the_next_one() -> None:
-    old, new = an_access("old", expires_at=at(100)), an_access("new", expires_at=at(101))
+@pytest.mark.parametrize(
+    ("valid", "kept"),
+    [(timedelta(days=30), timedelta(days=7)), (timedelta(minutes=10), timedelta(minutes=10))],
+)
+def test_keeps_an_expired_credential_for_its_lifetime_and_at_most_a_week(
+    valid: timedelta, kept: timedelta
+) -> None:
+    old = replace(an_access("old", expires_at=at(100) - kept), valid=valid)
+    new = replace(an_access("new", expires_at=at(101) - kept), valid=valid)
     state = replace(a_state(), accesses={old.id: old, new.id: new})
 
     decision = reaper.decide(state, at(100))

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 from warren.manager.gateway import feed
 from warren.manager.gateway.feed import ChangeFeed
-from warren.model.errors import PermissionDenied
 from warren.model.events import Event, EventKind
 from warren.state.cluster import ClusterState
 from warren.testing.builders import NOON, a_service, a_task
@@ -118,19 +117,6 @@ async def test_events_can_be_filtered_by_service() -> None:
         found = await read_events(frames, 2)
 
     assert [name for name, _, _ in found] == ["change", "change"]
-
-
-async def test_the_feed_ends_when_access_is_revoked() -> None:
-    def refuse() -> None:
-        raise PermissionDenied("the credential of vera was revoked")
-
-    async with a_kit(BEFORE) as kit:
-        found = ChangeFeed(kit.context)
-        async with aclosing(found.frames(None, "", refuse)) as frames:
-            await read_events(frames, 1)
-            found.record(BEFORE, after(101), (STARTED,))
-
-            assert await anext(frames, None) is None
 
 
 async def test_an_idle_feed_sends_keepalives(monkeypatch: pytest.MonkeyPatch) -> None:
