@@ -30,6 +30,7 @@
             prune_keys: true
             allow_empty: true
             wait_timeout: 60
+            lease: "{{ lease.claim }}"
           vars:
             service:
               name: site-{{ item.name }}
@@ -48,7 +49,8 @@
               observed_version: "{{ outcome.item.version }}"
               ready: "{{ outcome is not failed }}"
               message: "{{ outcome.msg if outcome is failed else '' }}"
-              data: {service: "site-{{ outcome.item.name }}"}
+              # The data describes what was applied, so a failure keeps the stored data.
+              data: "{{ outcome.item.status.data if outcome is failed else {'service': 'site-' ~ outcome.item.name} }}"
             lease: "{{ lease.claim }}"
           loop: "{{ applied.results }}"
           loop_control: {loop_var: outcome, label: "{{ outcome.item.name }}"}

@@ -193,6 +193,13 @@ options:
     type: dict
     default: {}
     version_added: 0.4.0
+  lease:
+    description:
+      - The C(claim) from M(warren.core.warren_lease). A change fails if the lease has been lost.
+        The lease does not cover the push of a built image.
+      - Cannot be combined with O(compose).
+    type: str
+    version_added: 0.4.0
 extends_documentation_fragment:
   - warren.core.build
   - warren.core.connection
@@ -354,6 +361,7 @@ path:
   type: str
 """
 
+from functools import partial
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils.api import builds, compose, declarations
@@ -393,9 +401,11 @@ def main() -> None:
             "prune_keys": {"type": "bool", "default": False},
             "forget_keys": {"type": "bool", "default": False},
             "update_overrides": {"type": "dict", "default": {}},
+            "lease": {"type": "str"},
             **builds.BUILD_ARGUMENTS,
             **WAIT_ARGUMENTS,
         },
+        mutually_exclusive=[("compose", "lease")],
         no_log=True,  # Keeps passwords in manifests out of the system log.
     )
     run(module, lambda: apply(module))
@@ -403,13 +413,19 @@ def main() -> None:
 
 def apply(module: WarrenModule) -> dict[str, Any]:
     """Applies the manifests and returns the module result."""
+    lease = module.claim("lease")
     projects = compose.projects_of(module, module.params["compose"] or [])
     declaration, ownership = declarations.read(module, projects)
     with module.client() as client:
         declaration, images = builds.prepare(module, client, declaration, ownership)
-        applied = compose.apply(module, client, projects, declaration, ownership)
+        if lease is None:
+            applied, late = compose.apply(module, client, projects, declaration, ownership), {}
+        else:
+            send = partial(client.apply_declaration, declaration, ownership, lease=lease)
+            applied = send(dry_run=module.check_mode, foresee=module.check_mode)
+            late = {"reapply": send}
         applied = builds.readable(applied, images)
-        results = declarations.results_of(module, client, applied, ownership.owner)
+        results = declarations.results_of(module, client, applied, ownership.owner, **late)
     return {**builds.with_results(results, images), "notes": compose.notes_of(projects)}
 
 

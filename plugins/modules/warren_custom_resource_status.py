@@ -36,7 +36,8 @@ options:
     description:
       - Whether to remove a custom resource that was deleted and is waiting for its controller.
         Remove what it owns first.
-      - Fails if the custom resource was not deleted. It is not an error if it is already gone.
+      - Fails if the custom resource was not deleted, or if a custom resource that it owns is still
+        being deleted. It is not an error if it is already gone.
     type: bool
     default: false
   expected_version:

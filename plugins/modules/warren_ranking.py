@@ -51,6 +51,12 @@ options:
         RV(ranking). V(0) disables the check. A renewal does not change the version.
     type: int
     default: 0
+  lease:
+    description:
+      - The C(claim) from M(warren.core.warren_lease). The write fails if the lease has been lost.
+      - Only valid with O(state=present).
+    type: str
+    version_added: 0.4.0
 extends_documentation_fragment:
   - warren.core.connection
   - warren.core.attributes
@@ -146,8 +152,10 @@ def main() -> None:
         {
             **SPEC_ARGUMENTS,
             **objects.STATE_ARGUMENTS,
+            "lease": {"type": "str"},
         }
     )
+    module.require_state({"lease": ["present"]})
     run(module, lambda: absent(module) if module.params["state"] == "absent" else present(module))
 
 
@@ -157,7 +165,10 @@ def present(module: WarrenModule) -> dict[str, Any]:
     spec = manifest.parse(RankingSpec, given, "ranking")[0]
     with module.client() as client:
         applied = client.apply_ranking(
-            spec, expected_version=module.params["expected_version"], dry_run=module.check_mode
+            spec,
+            expected_version=module.params["expected_version"],
+            dry_run=module.check_mode,
+            lease=module.claim("lease"),
         )
     for warning in applied.warnings:
         module.warn(warning)

@@ -1,9 +1,11 @@
 """Tests `warren_custom_resource_status`, and the example controller that is a playbook."""
 
 from collections.abc import Iterator
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
+import yaml
 from warren.client import Client, connect
 
 from tests.modules.conftest import Call, Play, task
@@ -93,7 +95,75 @@ def test_one_run_of_the_playbook_catches_up_on_everything(
     broken, new = client.list_custom_resources(KIND)
     assert (broken.is_observed, broken.is_ready, new.is_ready) == (True, False, True)
     assert "{{ 6 * 7 }}" in broken.status.message
+    assert (broken.status.data, new.status.data) == ("{}", '{"service":"site-new"}')
     assert [(each.service.spec.name, each.status.running) for each in client.list_services()] == [
         ("site-new", 2)
     ]
     assert client.list_leases() == ()
+
+
+def take_lease(client: Client) -> str:
+    taken = client.take_lease("controller", valid=timedelta(minutes=1), break_because="test")
+    assert taken.lease is not None
+    return str(taken.lease.lease.claim)
+
+
+def test_every_write_of_the_playbook_names_its_lease() -> None:
+    path = Path(__file__).parents[2] / "examples/controllers/reconcile.yml"
+    tasks = yaml.safe_load(path.read_text())[0]["tasks"][1]["block"]
+
+    calls = [(key, each[key]) for each in tasks for key in each if key.startswith("warren.core.")]
+
+    unfenced = [key for key, options in calls if options.get("lease") != "{{ lease.claim }}"]
+    assert unfenced == ["warren.core.warren_custom_resource_info"]
+
+
+@pytest.mark.parametrize(
+    ("module", "options"),
+    [
+        ("warren_apply", {"services": {"web": {"image": "web:1"}}}),
+        ("warren_ranking", {"name": "idle", "scores": {"m1": 1}}),
+    ],
+)
+def test_only_the_holder_of_a_lease_writes(
+    call: Call, client: Client, module: str, options: dict[str, object]
+) -> None:
+    claims = [take_lease(client), take_lease(client)]
+
+    lost, held = call(*(task(module, {**options, "lease": each}) for each in claims)).results
+
+    assert "lease controller was lost" in lost["msg"]
+    assert (lost["changed"], held["changed"]) == (False, True)
+
+
+def test_a_write_that_a_lease_cannot_protect_is_refused(call: Call, client: Client) -> None:
+    lease = {"lease": take_lease(client)}
+
+    compose, ranking = call(
+        task("warren_apply", {"compose": ["compose.yaml"], **lease}),
+        task("warren_ranking", {"name": "idle", "state": "absent", **lease}),
+    ).results
+
+    assert "mutually exclusive: compose|lease" in compose["msg"]
+    assert "lease" in ranking["msg"]
+
+
+def test_a_deletion_cannot_finish_before_that_of_an_owned_resource(
+    call: Call, client: Client
+) -> None:
+    define(client, "disk")
+    put(client)
+    client.delete_custom_resource(KIND, "shop")
+    owner, finish = {"owner": "website/shop", "prune": True}, {**SHOP, "finish_deletion": True}
+
+    *_, checked, early, _, late = call(
+        task("warren_apply", {**owner, "custom_resources": {"disk/a": {"spec": {}}}}),
+        task("warren_apply", {**owner, "allow_empty": True}),
+        task(MODULE, finish, check=True),
+        task(MODULE, finish),
+        task(MODULE, {"kind": "disk", "name": "a", "finish_deletion": True}),
+        task(MODULE, finish),
+    ).results
+
+    assert (checked.get("error"), early.get("error")) == ("FailedPrecondition",) * 2
+    assert late["changed"]

@@ -5,7 +5,7 @@ The CLI and the Ansible modules share this code.
 """
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
@@ -14,7 +14,7 @@ from warren.client import objects, stacks, volumes
 from warren.client.answers import DeclarationApplied
 from warren.model import kinds
 from warren.model.declarations import PrunedObject, name_of
-from warren.model.errors import Conflict, FailedPrecondition, WarrenError
+from warren.model.errors import Conflict, FailedPrecondition
 from warren.model.provenance import ObjectKind, Provenance
 from warren.model.records import replace
 from warren.reports import change_reports
@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 
 _RETRY_DELAY = 0.2
 """The delay between attempts to remove an object that is in use, in seconds."""
+Reapply = Callable[[], DeclarationApplied]
+"""Applies the same declaration again, under the same lease."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -180,34 +182,53 @@ def undeclared_keys_lines(applied: DeclarationApplied, advice: str) -> list[str]
 
 
 def remove_late(
-    client: "Client", pruned: Sequence[PrunedObject], timeout: timedelta
+    client: "Client",
+    pruned: Sequence[PrunedObject],
+    timeout: timedelta,
+    *,
+    reapply: Reapply | None = None,
 ) -> tuple[PrunedObject, ...]:
     """Removes the objects whose pruning was deferred, as soon as they are no longer in use.
 
     An object that is still in use at the timeout, or was modified in the meantime, is kept, with
     the reason in `stays`. This also waits until the removed services have stopped and nodes have
     deleted the removed volumes, and raises WaitFailed otherwise.
+
+    Delete requests cannot name a lease, so the holder of one passes `reapply`, which prunes again.
     """
     stacks.wait_gone(client, pruned, timeout=timeout)
     deadline = time.monotonic() + timeout.total_seconds()
-    done = []
-    for each in pruned:
-        why: WarrenError | None = None
-        while each.later:
-            try:
-                kind = kinds.BY_KEY[each.key.kind]
-                objects.delete(client, kind, each.key.name, expected_version=each.version)
-                each = replace(each, later=False)
-            except FailedPrecondition as error:
-                why = error
-                if time.monotonic() > deadline:
-                    break
-                time.sleep(_RETRY_DELAY)
-            except Conflict as error:
-                why = error
-                break
-        done.append(replace(each, later=False, stays=str(why)) if each.later else each)
+    if reapply is None:
+        done = [_delete_late(client, each, deadline) for each in pruned]
+    else:
+        done = _prune_again(pruned, reapply, deadline)
     for each in done:
         if each.key.kind is ObjectKind.VOLUME and not each.stays:
             volumes.wait_gone(client, each.key.name, timeout=timeout)
     return tuple(done)
+
+
+def _delete_late(client: "Client", pruned: PrunedObject, deadline: float) -> PrunedObject:
+    while pruned.later:
+        try:
+            kind = kinds.BY_KEY[pruned.key.kind]
+            objects.delete(client, kind, pruned.key.name, expected_version=pruned.version)
+            break
+        except (FailedPrecondition, Conflict) as error:
+            if isinstance(error, Conflict) or time.monotonic() > deadline:
+                return replace(pruned, later=False, stays=str(error))
+            time.sleep(_RETRY_DELAY)
+    return replace(pruned, later=False)
+
+
+def _prune_again(
+    pruned: Sequence[PrunedObject], reapply: Reapply, deadline: float
+) -> list[PrunedObject]:
+    left = {each.key: each for each in pruned}
+    while any(each.later for each in left.values()):
+        left = {each.key: each for each in reapply().pruned if each.later or each.stays}
+        if time.monotonic() > deadline:
+            break
+        time.sleep(_RETRY_DELAY)
+    stays = {key: each.stays or f"{key} is still in use" for key, each in left.items()}
+    return [replace(each, later=False, stays=stays.get(each.key, "")) for each in pruned]

@@ -12,13 +12,13 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
-from warren.client import Client, declaration_files, declarations, waits
+from warren.client import Client, declaration_files, declarations, stacks, waits
 from warren.client.answers import DeclarationApplied
 from warren.model import custom_resources, json_objects
 from warren.model.backoff import Backoff
-from warren.model.custom_resources import CustomResource, CustomResourceStatus
+from warren.model.custom_resources import CustomResource, CustomResourceSpec, CustomResourceStatus
 from warren.model.declarations import Declaration, Ownership
-from warren.model.errors import NotFound, WarrenError
+from warren.model.errors import FailedPrecondition, NotFound, WarrenError
 from warren.model.json_objects import JsonObject
 from warren.model.leases import LeaseClaim
 from warren.model.provenance import ObjectKind
@@ -51,12 +51,14 @@ class _Progress:
 
     version: int
     data: JsonObject
-    """The data for the status. It is stored even if the result's manifests are rejected."""
+    """The data for the status, from the last result whose manifests were accepted."""
     result: Result = field(default_factory=Result)
     due: float = 0.0
     """The time of the next call of the user's function."""
     services: Mapping[str, str] = field(default_factory=dict)
     """The services to wait for, each with the ID of the rollout that the apply started."""
+    resources: tuple[CustomResourceSpec, ...] = ()
+    """The custom resources to wait for."""
     reverted: Declaration | None = None
     """The declaration that the cluster rolled back. Applying it again would fail again."""
     declaration: Declaration | None = None
@@ -125,27 +127,30 @@ class Reconciler:
         result = self._controller.reconcile(_resource_of(stored))
         if not isinstance(result, Result):
             raise TypeError(f"reconcile must return a Result, not {type(result).__name__}")
-        if result.data is not None:
-            progress.data = json_objects.encode(result.data)
+        data = progress.data if result.data is None else json_objects.encode(result.data)
         delay = min(self._controller.resync, result.requeue_after or timedelta.max)
         if result.manifests is None:
-            progress.services = {}
+            progress.services, progress.resources = {}, ()
         else:
             declaration = declaration_of(result.manifests, declaration_files.read)
             if declaration != progress.reverted:
                 applied = self._apply(stored, declaration)
                 progress.declaration, progress.reverted = declaration, None
                 progress.services = {each.after.name: each.rollout for each in applied.services}
+                progress.resources = tuple(each.after for each in applied.custom_resources)
                 if any(each.later for each in applied.pruned):
                     delay = min(delay, CHECKS.longest)
-        progress.result, progress.due = result, time.monotonic() + delay.total_seconds()
+        progress.result, progress.data = result, data
+        progress.due = time.monotonic() + delay.total_seconds()
 
     def _waiting_for(self, stored: CustomResource, progress: _Progress) -> str:
-        """Returns the reason why the resource's services are not ready, or "" if they are."""
+        """Returns the reason why the resource's objects are not ready, or "" if they are."""
         views = [self._client.get_service(name) for name in progress.services]
         reverted = [_reversal(view, progress.services[view.service.spec.name]) for view in views]
         progress.reverted = progress.declaration if any(reverted) else None
-        if reason := next(filter(None, (*reverted, *map(_delay, views))), ""):
+        owned = (self._client.get_custom_resource(e.kind, e.name) for e in progress.resources)
+        reasons = (*reverted, *map(_delay, views), *map(_resource_delay, owned))
+        if reason := next(filter(None, reasons), ""):
             progress.converged = None
             return reason
         if not views or stored.is_ready:
@@ -163,23 +168,32 @@ class Reconciler:
             progress.cleaned_up = True
         pruned = self._apply(stored, Declaration()).pruned
         removed = [each.key.name for each in pruned if each.key.kind is ObjectKind.SERVICE]
-        progress.services = dict.fromkeys(
-            filter(self._is_stopping, (*progress.services, *removed)), ""
-        )
+        # Another copy of the controller may have started the removal.
+        known = (*progress.services, *removed) or self._services_of(stored)
+        progress.services = dict.fromkeys(filter(self._is_stopping, known), "")
         left = [f"service {name}" for name in progress.services]
         left += [str(each.key) for each in pruned if each.later]
         if left:
             self._set_not_ready(stored, f"waiting for the removal of {', '.join(left)}")
             return _next_check(progress)
-        self._client.finish_custom_resource_deletion(
-            stored.spec.kind, stored.spec.name, expected_version=stored.version, lease=self._claim
-        )
+        kind, name = stored.spec.kind, stored.spec.name
+        try:
+            self._client.finish_custom_resource_deletion(
+                kind, name, expected_version=stored.version, lease=self._claim
+            )
+        except FailedPrecondition as error:  # It owns custom resources that are being deleted.
+            self._set_not_ready(stored, str(error))
+            return _next_check(progress)
         for each in pruned:
             if each.stays:
                 logger.warning("%s: %s remains: %s", stored.spec.key, each.key, each.stays)
         logger.info("%s: removed", stored.spec.key)
         del self._progress[stored.spec.name]
         return None
+
+    def _services_of(self, stored: CustomResource) -> tuple[str, ...]:
+        views = self._client.list_services(summary=True)
+        return tuple(v.service.spec.name for v in views if stacks.owner_of(v) == stored.spec.key)
 
     def _is_stopping(self, service: str) -> bool:
         try:
@@ -248,3 +262,11 @@ def _delay(view: ServiceView) -> str:
     if view.rollout is not None and view.rollout.rollout.live:
         return f"service {name}: {view.rollout.waiting_for or 'a rollout is in progress'}"
     return "" if view.status.converged else f"service {name}: {view.status.reason or 'starting'}"
+
+
+def _resource_delay(owned: CustomResource) -> str:
+    """Describes what a custom resource waits for, or returns "" if it is ready or uncontrolled."""
+    if owned.is_ready or not owned.controlled:
+        return ""
+    message = owned.status.message if owned.is_observed else ""
+    return f"custom resource {owned.spec.key}: {message or 'waiting for its controller'}"

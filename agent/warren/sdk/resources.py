@@ -44,7 +44,7 @@ class Result:
     """False to report the resource as not ready, even once its services have converged."""
     message: str = ""
     data: Mapping[str, Any] | None = None
-    """The JSON data to store in the status, or None to keep the stored data."""
+    """The JSON data to store in the status if the manifests are accepted, or None to keep it."""
     requeue_after: timedelta | None = None
     """The time after which to reconcile again, if that is sooner than the next resync."""
 

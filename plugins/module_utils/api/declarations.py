@@ -105,9 +105,12 @@ def application_declaration(
 
 
 def results_of(
-    module: WarrenModule, client: Client, applied: DeclarationApplied, owner: str
+    module: WarrenModule, client: Client, applied: DeclarationApplied, owner: str, **late: Any
 ) -> dict[str, Any]:
-    """Builds the module result. With `wait`, first waits for rollouts and deferred removals."""
+    """Builds the module result. With `wait`, first waits for rollouts and deferred removals.
+
+    `late` are the options of `remove_late`, which older releases of the package lack.
+    """
     advice = "; set prune_keys to reset them, or forget_keys to keep them"
     undeclared = ends.undeclared_keys_lines(
         applied, advice if "prune_keys" in module.params else ""
@@ -123,7 +126,7 @@ def results_of(
     deferred_removal = module.check_mode and any(each.later for each in pruned)
     if waits:
         _wait_followers(module, client, applied, timeout)
-        pruned = ends.remove_late(client, pruned, timeout)
+        pruned = ends.remove_late(client, pruned, timeout, **late)
         before = {each.key for each in applied.pruned if each.later}
         deferred_removal = any(each.key in before and not each.stays for each in pruned)
     others = [

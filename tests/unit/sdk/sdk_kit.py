@@ -31,9 +31,9 @@ def running(loop: Callable[..., None], *arguments: Any, **options: Any) -> Itera
             done.result(TIMEOUT)
 
 
-def define(client: Client, *, controlled: bool = True) -> None:
+def define(client: Client, kind: str = KIND, *, controlled: bool = True) -> None:
     schema = json_objects.encode({"type": "object", "additionalProperties": True})
-    spec = CustomResourceDefinitionSpec(name=KIND, schema=schema, controlled=controlled)
+    spec = CustomResourceDefinitionSpec(name=kind, schema=schema, controlled=controlled)
     client.apply_custom_resource_definition(spec, ("name", "schema", "controlled"))
 
 

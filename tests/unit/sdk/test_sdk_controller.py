@@ -217,6 +217,88 @@ def test_a_result_without_manifests_or_data_keeps_both(client: Client) -> None:
     assert not client.get_service("site-shop").service.removing
 
 
+def test_the_data_of_rejected_manifests_is_not_stored(
+    manager: InMemoryManager, client: Client
+) -> None:
+    def reconcile(site: sdk.Resource) -> sdk.Result:
+        password = {} if site.data.get("generated") else {"value": "x"}
+        service = {"image": "web:1", "secrets": [{"name": site.spec["secret"]}]}
+        manifests = {"secrets": {"password": password}, "services": {"web": service}}
+        return sdk.Result(manifests=manifests, data={"generated": True})
+
+    reconciler = a_reconciler(client, reconcile)
+    put(client, secret="misspelled")
+    reconciler.step("shop")
+    rejected = status_of(client)
+    put(client, secret="password")
+    reconciler.step("shop")
+
+    assert "misspelled" in rejected.message
+    assert (rejected.data, status_of(client).data) == ("{}", '{"generated":true}')
+    assert list(manager.state.services) == ["web"]
+
+
+def owning(*keys: str) -> Callable[[sdk.Resource], sdk.Result]:
+    manifests = {"custom_resources": {key: {"spec": {}} for key in keys}}
+    return lambda _: sdk.Result(manifests=manifests)
+
+
+def test_a_resource_is_not_ready_until_the_controlled_resources_that_it_owns_are(
+    client: Client,
+) -> None:
+    define(client, "disk")
+    define(client, "note", controlled=False)
+    reconciler = a_reconciler(client, owning("disk/a", "note/a"))
+    put(client)
+
+    reconciler.step("shop")
+    seen = [status_of(client)]
+    for ready in (False, True):
+        version = client.get_custom_resource("disk", "a").version
+        status = CustomResourceStatus(ready=ready, message="formatting", observed_version=version)
+        client.set_custom_resource_status("disk", "a", status)
+        reconciler.step("shop")
+        seen.append(status_of(client))
+
+    assert [(each.ready, each.message) for each in seen] == [
+        (False, "custom resource disk/a: waiting for its controller"),
+        (False, "custom resource disk/a: formatting"),
+        (True, ""),
+    ]
+
+
+def test_a_deletion_waits_for_the_resources_that_it_owns_also_after_a_restart(
+    manager: InMemoryManager, client: Client
+) -> None:
+    define(client, "disk")
+    put(client)
+    a_reconciler(client, owning("disk/a")).step("shop")
+    client.delete_custom_resource(KIND, "shop")
+
+    delays = [a_reconciler(client).step("shop") for _ in range(2)]
+    assert None not in delays
+    message = status_of(client).message
+    client.finish_custom_resource_deletion("disk", "a")
+
+    assert "custom resource disk/a" in message
+    assert a_reconciler(client).step("shop") is None
+    assert not manager.state.custom_resources
+
+
+def test_a_deletion_waits_for_a_service_that_another_copy_removed(
+    manager: InMemoryManager, client: Client
+) -> None:
+    put(client, image="web:1")
+    a_reconciler(client).step("shop")
+    client.delete_custom_resource(KIND, "shop")
+
+    manager.hosts.stop_tasks = False
+    delays = [a_reconciler(client).step("shop") for _ in range(2)]
+
+    assert None not in delays
+    assert status_of(client).message == "waiting for the removal of service site-shop"
+
+
 def test_a_service_of_another_owner_is_neither_taken_nor_removed(
     manager: InMemoryManager, client: Client
 ) -> None:

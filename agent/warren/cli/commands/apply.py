@@ -2,9 +2,11 @@
 
 import argparse
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from warren.cli import common, deploy
+from warren.cli.commands import cluster_lease
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import build_options, wait_options
 from warren.model.provenance import ObjectKind
@@ -12,7 +14,7 @@ from warren.model.provenance import ObjectKind
 if TYPE_CHECKING:
     from warren.client import Client
     from warren.client.answers import DeclarationApplied
-    from warren.client.declarations import Outcome
+    from warren.client.declarations import Outcome, Reapply
     from warren.model.declarations import PrunedObject
 
 _REPORTED = (ObjectKind.SERVICE, ObjectKind.ROUTE, ObjectKind.SECRET, ObjectKind.CONFIG)
@@ -43,6 +45,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("--prune-keys", action="store_true", help=more)
     more = "keep the values of such keys, and stop reporting them"
     parser.add_argument("--forget-keys", action="store_true", help=more)
+    cluster_lease.add_lease_option(parser, inherit=False)
     build_options.add_options(parser)
     wait_options.add_wait_options(parser)
 
@@ -65,13 +68,19 @@ def apply(options: Options) -> int:
     )
     with common.client(options) as client:
         declaration, _ = build_options.build(options, client, declaration, ownership)
-        applied = client.apply_declaration(declaration, ownership, dry_run=options.dry_run)
+        send = partial(client.apply_declaration, declaration, ownership, lease=options.lease)
+        applied = send(dry_run=options.dry_run)
         if options.dry_run:
             return show_plan(options, applied, redact=options.redact)
-        return wait_and_report(options, client, applied)
+        return wait_and_report(options, client, applied, send if options.lease else None)
 
 
-def wait_and_report(options: Options, client: "Client", applied: "DeclarationApplied") -> int:
+def wait_and_report(
+    options: Options,
+    client: "Client",
+    applied: "DeclarationApplied",
+    reapply: "Reapply | None" = None,
+) -> int:
     """Waits for the applied changes, unless `--detach` is set, and prints the results."""
     from warren.client import declarations, rollouts
     from warren.client.readiness import imported_files
@@ -93,7 +102,7 @@ def wait_and_report(options: Options, client: "Client", applied: "DeclarationApp
             last = rollouts.wait_followers(client, started, timeout=options.wait_timeout)
         except rollouts.RolloutWaitFailed as error:
             raise rollouts.explained(client, error) from None
-        pruned = declarations.remove_late(client, pruned, options.wait_timeout)
+        pruned = declarations.remove_late(client, pruned, options.wait_timeout, reapply=reapply)
     if options.output == "table":
         for each in declarations.outcomes(applied):
             if each.answer not in applied.services:

@@ -47,14 +47,15 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("command", nargs=argparse.REMAINDER, metavar="-- COMMAND …")
 
 
-def add_lease_option(parser: argparse.ArgumentParser) -> None:
-    """Adds the `--lease` option to a command that changes a node."""
+def add_lease_option(parser: argparse.ArgumentParser, *, inherit: bool = True) -> None:
+    """Adds the `--lease` option. With `inherit`, it defaults to the claim of `lease run`."""
+    default = f" (default: ${LEASE_VARIABLE})" if inherit else ""
     parser.add_argument(
         "--lease",
         type=_claim,
-        default=os.environ.get(LEASE_VARIABLE) or None,
+        default=(os.environ.get(LEASE_VARIABLE) or None) if inherit else None,
         metavar="CLAIM",
-        help=f"only proceed if this lease is still held (default: ${LEASE_VARIABLE})",
+        help=f"only proceed if this lease is still held{default}",
     )
 
 

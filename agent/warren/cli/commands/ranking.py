@@ -4,6 +4,7 @@ import argparse
 from typing import Any
 
 from warren.cli import common, deploy, resources
+from warren.cli.commands import cluster_lease
 from warren.cli.common import Options, Subparsers
 from warren.model import kinds, manifest
 from warren.model.errors import InvalidInput
@@ -34,6 +35,7 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--valid", metavar="DURATION", help=more)
     more = "JSON or YAML file with scores, exclude and valid, or - for standard input"
     parser.add_argument("-f", "--file", metavar="FILE", help=more)
+    cluster_lease.add_lease_option(parser, inherit=False)
 
 
 def _row(view: RankingView) -> tuple[str, ...]:
@@ -57,10 +59,10 @@ def write(options: Options) -> int:
         version = resources.expected_version(options, client, kinds.RANKING, spec.name)
         if options.verb == "update":
             applied = client.apply_ranking(
-                spec, given, expected_version=version, dry_run=options.dry_run
+                spec, given, expected_version=version, dry_run=options.dry_run, lease=options.lease
             )
         else:
-            applied = client.apply_ranking(spec, dry_run=options.dry_run)
+            applied = client.apply_ranking(spec, dry_run=options.dry_run, lease=options.lease)
     if options.output != "table":
         planned = {
             "ranking": spec.name,

@@ -83,6 +83,20 @@ def undeclared(
     return tuple(key for key in keys if key not in declared)
 
 
+def require_no_pending_deletion(state: ClusterState, owner: str) -> None:
+    """Raises FailedPrecondition while a custom resource of the owner waits for its controller.
+
+    Pruning only starts such a deletion, and a later prune no longer reports it.
+    """
+    pending = sorted(
+        f"custom resource {key}"
+        for key, each in state.custom_resources.items()
+        if each.removing and key != owner and _owner_of(each, ()) == owner
+    )
+    if pending:
+        raise FailedPrecondition(f"{owner} is waiting for the removal of {', '.join(pending)}")
+
+
 def _owner_of(found: Any, declared: Collection[ObjectKey]) -> str | None:
     """Returns an object's owner. The volumes of `keep_image_volumes` follow their service."""
     if found.provenance is not None and found.provenance.owner:

@@ -6,6 +6,7 @@ never conflicts with a user's change, and it leaves no entry in the audit trail.
 
 from warren.api import convert, warren_pb2
 from warren.core.custom_resources import specs
+from warren.core.declarations import owners
 from warren.manager import authorization
 from warren.manager.api.custom_resources import require_resource
 from warren.manager.api.kind_api import state_after
@@ -64,6 +65,7 @@ class CustomResourceStatusesApi:
             )
             if stored is not None:
                 state_after(state, command)
+                owners.require_no_pending_deletion(state, key)
             return WriteIntent(
                 command=command if stored is not None else None,
                 version=stored.version if stored is not None else state.index,

@@ -1,7 +1,14 @@
 """Tests `warren cluster lease` against an in-memory manager."""
 
 import sys
+from datetime import timedelta
+from pathlib import Path
+from typing import Any
 
+import pytest
+from warren.client import Client, stacks
+
+from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
 
 LEASE = ("cluster", "lease")
@@ -68,3 +75,39 @@ def test_a_node_is_drained_only_under_a_lease_that_is_held(warren: Run) -> None:
     )
     assert broken.code == 0
     assert "lease maintenance was lost" in refused.err
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_the_deferred_removals_of_an_apply_need_its_lease(
+    warren: Run,
+    manager: InMemoryManager,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    is_lost: bool,
+) -> None:
+    file, wait_gone = tmp_path / "shop.yml", stacks.wait_gone
+    file.write_text(
+        "secrets: {key: {value: x}}\nservices: {web: {image: 'web:1', secrets: [{name: key}]}}"
+    )
+    warren("apply", "-f", str(file), "--owner", "shop")
+    file.write_text("configs: {other: {content: x}}")
+    claim = warren(*LEASE, "take").out.strip()
+
+    def wait_and_lose(client: Client, *arguments: Any, **options: Any) -> None:
+        wait_gone(client, *arguments, **options)
+        if is_lost:
+            client.take_lease("maintenance", valid=timedelta(minutes=1), break_because="test")
+
+    monkeypatch.setattr(stacks, "wait_gone", wait_and_lose)
+    pruned = warren("apply", "-f", str(file), "--owner", "shop", "--prune", "--lease", claim)
+
+    assert (pruned.code, "was lost" in pruned.err) == (int(is_lost), is_lost)
+    assert list(manager.state.secrets) == ["key"] * is_lost
+
+
+def test_a_ranking_is_written_only_under_a_lease_that_is_held(warren: Run) -> None:
+    claims = [warren(*LEASE, "take", "--break-because", "test").out.strip() for _ in range(2)]
+
+    lost, held = (warren("ranking", "set", "idle", "--lease", each) for each in claims)
+
+    assert ("was lost" in lost.err, held.code) == (True, 0)
