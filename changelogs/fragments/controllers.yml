@@ -9,3 +9,5 @@ bugfixes:
     another copy of the controller has removed.
   - Custom resources - a controller cannot finish a deletion while a custom resource that the object owns is still being
     deleted.
+  - Custom resources - schemas accept patterns with long counted repetitions and Unicode classes, such as ``^.{1,255}$``
+    and ``^\p{L}{1,64}$``. The error for a refused pattern names its cause.

@@ -63,6 +63,7 @@ def costly_cases() -> Iterator[Case]:
         "formats": (lambda n: of_items({"allOf": [{"format": "hostname"}] * n}), words),
         "enum of strings": (lambda n: of_items({"not": {"enum": [*map(str, range(n))]}}), words),
         "patterns": (many_patterns, 1),
+        "classes": (many_classes, 1),
         "properties": (lambda n: {"properties": {f"key-{i}": {"minimum": 1} for i in range(n)}}, 1),
     }
     for title, (schema, value) in by_schema.items():
@@ -73,6 +74,10 @@ def costly_cases() -> Iterator[Case]:
         "multipleOf": (of_items({"not": {"multipleOf": 7e-300}}), lambda n: [5e-324] * n),
         "uniqueItems": (of_value({"uniqueItems": True}), lambda n: [2**62 + i for i in range(n)]),
     }
+    large = of_items({"not": {"pattern": r"^(\p{L}{1,63}[.a]?)+-$"}})
+    by_spec["large pattern, many strings"] = large, lambda n: ["a.b"] * n
+    by_spec["large pattern, long string"] = large, lambda n: ["é." * 4 * n]
+    by_spec["large pattern, many characters"] = large, lambda n: [distinct_letters(4 * n)]
     for title, (fixed, values) in by_spec.items():
         yield title, *largest(lambda n: (fixed, values(n)))  # noqa: B023 - used at once
     for kib in costs.PATTERN_SIZES_KIB[::2]:
@@ -111,8 +116,18 @@ def slow_pattern(form: str, kib: int) -> tuple[Document, Document]:
 
 
 def many_patterns(count: int) -> Document:
-    texts = (rf"^[\p{{L}}&&a]{number}[a-z]{{1,100}}$" for number in range(count))
+    texts = (rf"^[\p{{L}}{number}][a-z]{{1,100}}$" for number in range(count))
     return {"properties": {f"k{i}": {"pattern": each} for i, each in enumerate(texts)}}
+
+
+def many_classes(count: int) -> Document:
+    classes = [f"[^{each}]{{99}}" for each in distinct_letters(count)]
+    texts = ("".join(classes[start : start + 50]) for start in range(0, count, 50))
+    return {"properties": {f"k{i}": {"pattern": each} for i, each in enumerate(texts)}}
+
+
+def distinct_letters(count: int) -> str:
+    return "".join(chr(ord("一") + number) for number in range(count))
 
 
 def largest(build: Callable[[int], tuple[Document, object]]) -> tuple[Document, Document]:

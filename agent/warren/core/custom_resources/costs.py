@@ -1,22 +1,26 @@
 """Estimates the time that validating one spec would take, for the keywords that can be slow.
 
-A pattern costs up to its compiled size for each character, and the validator compares fractions
-with exact arithmetic. Fixed limits that cover the worst case would rule out common uses, such as a
-long certificate next to a DNS label. The estimate therefore depends on both the schema and the
-spec. It reads no clock, so a spec that is accepted once is always accepted.
+A small pattern costs up to its compiled size for each character, a large one counts its own steps,
+and the validator compares fractions with exact arithmetic. Fixed limits that cover the worst case
+would rule out common uses, such as a long certificate next to a DNS label. The estimate therefore
+depends on both the schema and the spec. It reads no clock, so a spec that is accepted once is
+always accepted.
 
 The constants are worst cases in microseconds. `tests/bench/extensions_resources.py` checks them.
 """
 
+import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Any
 
+from warren.core.custom_resources import patterns
+
 BUDGET = 12_000
-PATTERN_SIZES_KIB = (1, 2, 4, 8, 16, 32, 64, 128, 256)
-"""The size classes of compiled patterns."""
+PATTERN_SIZES_KIB = (1, 2, 4, 8, 16)
+"""The size classes of compiled patterns. `patterns.py` matches the larger ones."""
 MATCH = 0.18
 """The cost of matching one character against one KiB of a compiled pattern."""
 _VISIT = 0.5
@@ -36,6 +40,8 @@ class Each(Enum):
 
 Location = tuple[str | Each, ...]
 """The steps from a spec to the values that a subschema applies to."""
+Compiled = int | patterns.Pattern
+"""The size of a small pattern in KiB, or a large pattern."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,7 +54,7 @@ class Use:
     location: Location
 
 
-def over_budget(uses: Sequence[Use], pattern_kib: Mapping[str, int], spec: object) -> Use | None:
+def over_budget(uses: Sequence[Use], compiled: Mapping[str, Compiled], spec: object) -> Use | None:
     """Returns the keyword at which the estimate for a spec exceeds the budget, if there is one."""
     total = 0.0
     selected: dict[Location, list[Any]] = {(): [spec]}
@@ -61,8 +67,7 @@ def over_budget(uses: Sequence[Use], pattern_kib: Mapping[str, int], spec: objec
                 total += _VISIT * len(outer)
         values = selected[use.location]
         if use.keyword == "pattern":
-            length = sum(len(each.encode()) + 1 for each in values if isinstance(each, str))
-            total += MATCH * pattern_kib[use.operand] * length
+            total += _matching(compiled[use.operand], values, BUDGET - total)
         elif use.keyword == "uniqueItems":
             total += sum(_uniqueness(each) for each in values if isinstance(each, list))
         else:
@@ -83,6 +88,21 @@ def _select(value: Any, step: str | Each) -> Iterable[object]:
     if isinstance(step, Each):
         return value if step is Each.KEY else value.values()
     return (value[step],) if step in value else ()
+
+
+def _matching(pattern: Compiled, values: list[Any], limit: float) -> float:
+    texts = (each for each in values if isinstance(each, str))
+    if isinstance(pattern, int):
+        return MATCH * pattern * sum(len(each.encode()) + 1 for each in texts)
+    total = _VISIT * len(values)
+    for text in texts:
+        search = patterns.Search(text, limit - total)
+        try:
+            search.finds(pattern)
+        except patterns.TooCostly:
+            return math.inf
+        total += search.cost
+    return total
 
 
 def _comparisons(use: Use, values: Counter[float]) -> float:

@@ -30,7 +30,6 @@ EXPANDED_BYTES_MAX = 2 * json_objects.BYTES_MAX
 _FORMAT_COST = 4
 _PATTERN_LENGTH_MAX = 500
 _PATTERN_FLAGS = re.compile(r"(?<!\\)(\\\\)*\(\?[a-zA-Z-]+[:)]")
-_UNICODE_CLASSES_MAX = 4
 _DRAFT = "https://json-schema.org/draft/2020-12/schema"
 _REFERENCE_PREFIX = "#/$defs/"
 
@@ -295,8 +294,6 @@ def _pattern_problem(pattern: str) -> str:
         return f"is longer than {_PATTERN_LENGTH_MAX} characters"
     if _PATTERN_FLAGS.search(pattern):
         return "has flags such as (?i), which JSON Schema does not support"
-    if pattern.lower().count("\\p") > _UNICODE_CLASSES_MAX:
-        return f"has more than {_UNICODE_CLASSES_MAX} Unicode classes"
     return ""
 
 

@@ -1,17 +1,17 @@
 """Validates specs against a JSON Schema. Only this module imports `jsonschema_rs`.
 
-The import is deferred, so that a cluster without definitions never loads the library. Patterns use
-its linear-time engine, and its retriever always fails, so nothing is fetched.
+The import is deferred, so that a cluster without definitions never loads the library. Small
+patterns use its linear-time engine, and its retriever always fails, so nothing is fetched.
 """
 
 import importlib
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import takewhile
 from typing import Any, NoReturn
 
-from warren.core.custom_resources import costs, schemas
+from warren.core.custom_resources import costs, patterns, schemas
 from warren.core.custom_resources.costs import Use
 from warren.model import json_objects
 from warren.model.custom_resources import DEFINITIONS_MAX
@@ -19,10 +19,12 @@ from warren.model.errors import InvalidInput
 from warren.model.json_objects import brief, join
 
 _MESSAGE_MAX = 200
-_PATTERNS_KIB_MAX = 512
+_CLASSES_MAX, _UNICODE_WEIGHT = 250, 7
+"""The limit on the distinct classes in large patterns, and what each `\\p` in them counts for."""
+_CLASS_KIB = 1024
 _MATCH_CACHE_BYTES = 256 << 10
 _ALTERNATIVES = {"anyOf": "any", "oneOf": "exactly one"}
-_SMALLER = "replace counted repetitions such as {1,63} with + and maxLength"
+_LARGE_PATTERN = "largePattern"
 
 
 def library() -> Any:
@@ -38,9 +40,12 @@ class SpecValidator:
         prepared = schemas.prepare(schema, path)
         self._keys = prepared.keys
         self._costly = prepared.costly
-        self._pattern_kib = _pattern_sizes(prepared.costly, path)
+        self._patterns = _compile_patterns(prepared.costly)
+        rewritten = _without_branch_errors(_with_large_patterns(self._patterns, prepared.schema))
         try:
-            self._validator = _compile(_without_branch_errors(prepared.schema))
+            self._validator = _compile(
+                rewritten, keywords={_LARGE_PATTERN: _large_pattern_keyword(self._patterns)}
+            )
         except ValueError as error:
             raise InvalidInput(_one_line(error), path=_keyword_path(error, path)) from None
 
@@ -51,9 +56,9 @@ class SpecValidator:
             steps, known = found
             hint = schemas.suggestion(str(steps[-1]), known, "keys")
             raise InvalidInput(f"unknown key ({hint})", path=join(path, *steps))
-        if use := costs.over_budget(self._costly, self._pattern_kib, value):
+        if use := costs.over_budget(self._costly, self._patterns, value):
             advice = (
-                f"in the pattern, {_SMALLER}" if use.keyword == "pattern" else "use fewer values"
+                "use fewer or shorter values" if use.keyword == "pattern" else "use fewer values"
             )
             raise InvalidInput(
                 f"would take too long to check against {use.path}; {advice}", path=path
@@ -70,7 +75,9 @@ def validator(schema: str, kind: str) -> SpecValidator:
     return SpecValidator(schema, f"{kind}.schema")
 
 
-def _compile(schema: schemas.Schema, pattern_kib: int = costs.PATTERN_SIZES_KIB[-1]) -> Any:
+def _compile(
+    schema: schemas.Schema, pattern_kib: int = costs.PATTERN_SIZES_KIB[-1], **more: Any
+) -> Any:
     jsonschema = library()
     return jsonschema.Draft202012Validator(
         schema,
@@ -80,6 +87,7 @@ def _compile(schema: schemas.Schema, pattern_kib: int = costs.PATTERN_SIZES_KIB[
         pattern_options=jsonschema.RegexOptions(
             size_limit=pattern_kib << 10, dfa_size_limit=_MATCH_CACHE_BYTES
         ),
+        **more,
     )
 
 
@@ -87,27 +95,70 @@ def _refuse_retrieval(uri: str) -> NoReturn:
     raise ValueError(f"{uri} is not fetched")
 
 
-def _pattern_sizes(uses: Sequence[Use], path: str) -> dict[str, int]:
-    """Returns the compiled size of each pattern in KiB, or raises InvalidInput."""
-    sizes: dict[str, int] = {}
+def _compile_patterns(uses: Sequence[Use]) -> dict[str, costs.Compiled]:
+    """Returns each distinct pattern in its compiled form, or raises InvalidInput."""
+    found: dict[str, costs.Compiled] = {}
+    classes: dict[str, patterns.Contains] = {}
     for use in uses:
-        if use.keyword == "pattern" and use.operand not in sizes:
-            sizes[use.operand] = _size_of(use)
-            if sum(sizes.values()) > _PATTERNS_KIB_MAX:
-                raise InvalidInput(f"has too many large patterns; {_SMALLER}", path=path)
-    return sizes
+        if use.keyword == "pattern" and use.operand not in found:
+            try:
+                found[use.operand] = _small_size(use.operand) or patterns.parse(
+                    use.operand, partial(_compile_class, classes)
+                )
+            except ValueError as error:
+                raise InvalidInput(_one_line(error), path=use.path) from None
+    return found
 
 
-def _size_of(use: Use) -> int:
-    for kib in costs.PATTERN_SIZES_KIB:
+def _small_size(pattern: str) -> int:
+    """Returns the compiled size in KiB, or 0 if the pattern is large or invalid."""
+    for kib in costs.PATTERN_SIZES_KIB if not _unicode_classes(pattern) else ():
         with suppress(ValueError):
-            _compile({"pattern": use.operand}, kib)
+            _compile({"pattern": pattern}, kib)
             return kib
-    message = (
-        f"{brief(use.operand)} is invalid, too large, or has a look-ahead, a look-behind or a "
-        "backreference, which are not supported"
-    )
-    raise InvalidInput(message, path=use.path)
+    return 0
+
+
+def _compile_class(known: dict[str, patterns.Contains], token: str) -> patterns.Contains:
+    if token not in known:
+        if len(known) + _UNICODE_WEIGHT * _unicode_classes("".join(known) + token) >= _CLASSES_MAX:
+            raise ValueError("the schema has too many different character classes; reuse some")
+        try:
+            known[token] = _compile({"pattern": token}, _CLASS_KIB).is_valid
+        except ValueError:
+            is_class = token.startswith("[")
+            hint = "; a - that is not part of a range goes last" * (is_class and "-" in token)
+            what = "class" if is_class else "escape"
+            raise ValueError(f"has the invalid {what} {token}{hint}") from None
+    return known[token]
+
+
+def _unicode_classes(pattern: str) -> int:
+    return pattern.lower().count("\\p")
+
+
+def _large_pattern_keyword(compiled: Mapping[str, Any]) -> type:
+    """Returns the keyword that replaces `pattern` for large patterns, in the library's form."""
+
+    class LargePattern:
+        def __init__(self, _schema: object, text: str, _path: object) -> None:
+            self._text = text
+
+        def validate(self, value: object) -> None:
+            # The same search has stayed within the budget in `costs.over_budget`.
+            if isinstance(value, str) and not patterns.Search(value).finds(compiled[self._text]):
+                raise ValueError(f'{brief(value)} does not match "{self._text}"')
+
+    return LargePattern
+
+
+def _with_large_patterns(compiled: Mapping[str, costs.Compiled], schema: Any) -> Any:
+    if isinstance(schema, bool):
+        return schema
+    result = schemas.map_subschemas(schema, partial(_with_large_patterns, compiled))
+    if "pattern" in result and not isinstance(compiled[result["pattern"]], int):
+        result[_LARGE_PATTERN] = result.pop("pattern")
+    return result
 
 
 def _without_branch_errors(schema: Any) -> Any:

@@ -98,8 +98,6 @@ def test_without_a_schema_every_spec_is_valid() -> None:
         ("properties: {a: {format: regex}}", "a.format: 'regex' is not one of date,"),
         ("properties: {a: {enum: [[1]]}}", "a.enum: supports only strings, numbers,"),
         ("properties: {a: {enum: 1}}", "a.enum: must be a list"),
-        ("properties: {a: {pattern: '^(?!x)'}}", "a.pattern: '^(?!x)' is invalid, too large, or"),
-        ("properties: {a: {pattern: '(a{999}){999}'}}", "is invalid, too large, or"),
         ("properties: {a: {pattern: '(?i)a'}}", "a.pattern: has flags such as (?i)"),
         ("type: array", "schema.type: must be object, because a spec is a mapping"),
         ("$schema: draft-07", "schema['$schema']: must be https://json-schema.org/draft/2020-12"),
@@ -112,6 +110,62 @@ def test_without_a_schema_every_spec_is_valid() -> None:
 )
 def test_a_mistake_in_a_schema_is_named_by_its_path(schema: str, message: str) -> None:
     assert message in problem(schema)
+
+
+LABEL = "[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?"
+
+
+@pytest.mark.parametrize(
+    ("pattern", "good", "bad"),
+    [
+        ("^.{1,255}$", "é" * 255, "é" * 256),
+        (r"^[\s\S]{0,4096}$", "a\n" * 2048, "a" * 4097),
+        (rf"^{LABEL}(\.{LABEL})*$", ".".join(["a" * 63] * 3), "a" * 64),
+        (r"^([a-z0-9-]{1,63}\.){1,127}[a-z]{2,63}$", "a." * 120 + "org", "a..org"),
+        (r"^(\p{L}{1,63}\.)+\p{L}{2,63}$", "bücher.рф", "bücher.1"),
+        (r"^[^@\s]{1,64}@[^@\s]{1,255}$", "a" * 64 + "@b", "a" * 65 + "@b"),
+        (r"^\p{L}+$", "字" * 2000, "a1"),
+        (r"^\p{Lu}[\p{L}\p{N}]{0,62}$", "Ärger2", "ärger"),
+        (r"^[\p{L}\p{M}\p{Z}\p{S}\p{N}\p{P}]{0,256}$", "5 € für Tee!", "a\tb"),
+    ],
+    ids=lambda value: value[:20],
+)
+def test_an_ordinary_pattern_works(pattern: str, good: str, bad: str) -> None:
+    schema = {"properties": {"a": {"items": {"pattern": pattern}}}}
+
+    assert problem(schema, {"a": [good] * 5}) == ""
+    assert problem(schema, {"a": [good, bad]}).startswith("spec.a[1]: ")
+    assert "does not match" in problem(schema, {"a": [bad]})
+
+
+@pytest.mark.parametrize(
+    ("pattern", "cause"),
+    [
+        ("^(?!x)", "has a look-ahead, which is not supported"),
+        ("(?<=x)a", "has a look-behind, which is not supported"),
+        (r"(a)\1", "has a backreference, which is not supported"),
+        ("(a", "has a ( that is not closed"),
+        ("a)", "has a ) without a ("),
+        ("[a", "has a [ that is not closed"),
+        ("*.example", "has a * that repeats nothing"),
+        ("a{2,1}", "has the repetition {2,1}, whose minimum exceeds its maximum"),
+        ("^{{.*}}$", r"has a { that starts no repetition; write \{"),
+        (r"[\w-.]", r"has the invalid class [\w-.]"),
+        (r"\p{Foo}", r"has the invalid escape \p{Foo}"),
+    ],
+)
+def test_a_refused_pattern_names_its_cause(pattern: str, cause: str) -> None:
+    found = problem({"properties": {"a": {"pattern": pattern}}})
+
+    assert found.startswith(f"schema.properties.a.pattern: {cause}")
+
+
+def test_the_classes_of_a_schema_are_limited_but_can_be_reused() -> None:
+    def schema(form: str) -> object:
+        return {"properties": {f"k{n}": {"pattern": form % n} for n in range(32)}}
+
+    assert problem(schema(r"^\p{L}{0,%d0}$")) == ""
+    assert "too many different character classes" in problem(schema(r"^[\p{L}%d]+$"))
 
 
 def test_references_that_multiply_are_refused() -> None:
@@ -131,7 +185,9 @@ def test_many_subschemas_for_one_value_are_refused() -> None:
 @pytest.mark.parametrize(
     ("keywords", "slow", "quick"),
     [
-        ({"pattern": "a[ab]{200}c"}, "a" * 20_000, "a" * 201 + "c"),
+        ({"pattern": "a[ab]{60}c"}, "a" * 20_000, "a" * 61 + "c"),
+        ({"pattern": "(a{999}){999}|b"}, "a" * 20_000, "b"),
+        ({"items": {"pattern": "^.{1,255}$"}}, [*map(str, range(4900))], ["é" * 255] * 50),
         ({"items": {"minimum": -0.5}}, [5e-324] * 500, [1.5] * 1000),
         ({"uniqueItems": True}, [2**62 + n for n in range(500)], [*map(str, range(4000))]),
     ],
