@@ -202,8 +202,10 @@ def _register(service: str, handlers: dict[str, Any]) -> dict[str, RpcHandler]:
 
 def _stale_reader(message: type[Message]) -> Callable[[bytes], bool] | None:
     """Returns a function that reads a request's `stale` field, or None if there is no such
-    field.
+    field. Anyone can ask for the join key, so that request never reaches the leader.
     """
+    if message is warren_pb2.GetJoinKeyRequest:
+        return lambda _: True
     if "stale" not in message.DESCRIPTOR.fields_by_name:
         return None
     return lambda data: bool(getattr(message.FromString(data), "stale"))  # noqa: B009 - generated

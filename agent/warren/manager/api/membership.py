@@ -104,7 +104,8 @@ class MembershipApi:
         self, request: warren_pb2.GetJoinKeyRequest, caller: ApiCaller
     ) -> warren_pb2.GetJoinKeyResponse:
         """Returns the public key that a rejoining host needs to prove its identity."""
-        cluster = cluster_of(await self._context.store.barrier())
+        if (cluster := self._context.store.state.cluster) is None:
+            raise Unavailable("this manager is starting; try again shortly")
         key = mesh_proofs.public_key(mesh_proofs.cluster_key(cluster.ca_key))
         return warren_pb2.GetJoinKeyResponse(public_key=key)
 

@@ -26,6 +26,7 @@ from warren.manager.authorization import ROOT, ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.rpc import retry_policy
 from warren.manager.rpc.access_marks import AccessMark
+from warren.manager.rpc.anonymous_calls import AnonymousCalls
 from warren.manager.rpc.authorizer import Authorizer
 from warren.manager.rpc.call_results import CallResults
 from warren.manager.rpc.forwarding import Forwarder
@@ -82,6 +83,7 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         self._forwarder = forwarder
         self._authorizer = Authorizer(context, self._catch_up)
         self.open_calls = OpenCalls(context)
+        self._anonymous = AnonymousCalls(context)
         self._mark = AccessMark(context)
         self._rpc_handlers = handlers
         self._results = CallResults()
@@ -205,7 +207,7 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
     def _unary(self, handler: RpcHandler) -> Any:
         async def serve(data: bytes, context: Context) -> bytes:
             try:
-                caller = self._enter(handler, context)
+                caller = self._enter(handler, context, data)
                 if handler.stale is not None and handler.stale(data):
                     return await self._handle_locally(handler, data, caller)
                 answer = await self._supervised_call(
@@ -391,10 +393,13 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
             async with asyncio.timeout(_RETRY_DELAY):
                 await self._context.store.changes.wait_newer(since)
 
-    def _enter(self, handler: RpcHandler, context: Context) -> ApiCaller:
+    def _enter(self, handler: RpcHandler, context: Context, data: bytes = b"") -> ApiCaller:
         # The peer has the form `ipv4:192.0.2.7:50412`, and only its address is kept.
         address = context.peer().rpartition(":")[0].partition(":")[2]
-        return self._admit(handler, authorization.caller_of(context), address)
+        caller = self._admit(handler, authorization.caller_of(context), address)
+        if not caller.roles and not caller.forwarded:
+            self._anonymous.admit(handler.method, data, address)
+        return caller
 
     def _admit(self, handler: RpcHandler, caller: ApiCaller, address: str = "") -> ApiCaller:
         self._authorizer.precheck(handler.method, caller, address)

@@ -12,7 +12,8 @@ from typing import Any
 
 import pytest
 from warren.api import warren_pb2
-from warren.manager.gateway import bodies, connections, openapi, rate_limit, requests, tls
+from warren.manager import rate_limit
+from warren.manager.gateway import bodies, connections, openapi, requests, tls
 from warren.model.secrets import VALUE_BYTES_MAX
 
 from tests.unit.manager.gateway.gateway_kit import PORT, Connection, HttpResponse, Site, response_of

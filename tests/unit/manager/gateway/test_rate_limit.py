@@ -3,7 +3,7 @@
 import pytest
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from warren.manager.gateway import rate_limit
+from warren.manager import rate_limit
 from warren.manager.gateway.rate_limit import RateLimiter
 
 from tests.unit.manager.manager_kit import Stopwatch
