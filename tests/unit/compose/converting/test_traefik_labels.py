@@ -1,10 +1,14 @@
 """Tests the conversion of Traefik's labels and settings to routes."""
 
+from itertools import product
 from typing import Any
 
 import pytest
 from warren.compose.converting.proxies.ingress import Ingress
-from warren.model.routes import NamedRoute
+from warren.drivers.edge.hosts import PATH_END, route_prefix
+from warren.model import manifest
+from warren.model.routes import NamedRoute, Route
+from warren.model.web_addresses import patterns_for
 
 from tests.harness.password_hashes import APR1, BCRYPT
 from tests.unit.compose.converting.proxied import (
@@ -222,6 +226,7 @@ def test_a_lost_restriction_refuses_its_router_and_those_that_would_get_its_requ
     [
         (f"rule={HOST} && Method(`GET`)", "no condition like method()"),
         (f"rule={HOST} && !PathPrefix(`/metrics`)", "its rule excludes /metrics"),
+        ("rule=PathPrefix(`/a/b`) && !PathPrefix(`/a`)", "its rule excludes /a"),
         ("rule=HostRegexp(`(a|b).example`)", "is not a plain wildcard"),
         ("rule=Host('shop.example')", "its rule is not valid"),
         (f"rule={'(' * 500}", "nested too deeply"),
@@ -234,6 +239,94 @@ def test_a_router_that_a_route_would_widen_is_refused(line: str, reason: str) ->
 
     assert (routes_of(project), project.refusals) == ([], ())
     assert reason in notes_of(project)
+
+
+def with_staff(open_rule: str, staff_rule: str, priority: int) -> dict[str, Any]:
+    return web(
+        f"routers.open.rule={open_rule}",
+        "routers.open.priority=50",
+        f"routers.staff.rule={staff_rule}",
+        f"routers.staff.priority={priority}",
+        "routers.staff.middlewares=one",
+        "middlewares.one.ipallowlist.sourcerange=10.0.0.0/8",
+    )
+
+
+@pytest.mark.parametrize(
+    ("open_rule", "staff_rule", "priority", "request_"),
+    [
+        (f"{HOST} && PathPrefix(`/a/`)", HOST, 1, "shop.example/a"),
+        (HOST, "PathPrefix(`/admin`)", 99, "shop.example/admin"),
+        ("HostRegexp(`{n:[0-9]+}.shop.example`)", "PathPrefix(`/`)", 1, "*.shop.example/"),
+        (
+            f"{HOST} && (PathPrefix(`/a`) || PathPrefix(`/b`))",
+            f"{HOST} && !PathPrefix(`/a`)",
+            99,
+            "shop.example/b",
+        ),
+    ],
+)
+def test_a_route_that_would_take_requests_from_a_restriction_is_refused(
+    open_rule: str, staff_rule: str, priority: int, request_: str
+) -> None:
+    project = converted({"web": with_staff(open_rule, staff_rule, priority)})
+
+    assert [each for each in routes_of(project) if "allow" not in each] == []
+    assert f"would also get {request_}, which router staff restricts" in notes_of(project)
+
+
+@pytest.mark.parametrize(
+    ("rule", "note"),
+    [
+        (f"{HOST} && PathPrefix(`/a/`)", "also gets shop.example/a,"),
+        (r"HostRegexp(`^\w+\.shop\.example$`)", "also gets *.shop.example/,"),
+        (f"{HOST} && (PathPrefix(`/a/`) || Path(`/a`))", ""),
+        ("HostRegexp(`{n:[a-z0-9-]+}.shop.example`) || HostRegexp(`.+`)", ""),
+    ],
+)
+def test_a_route_that_is_wider_than_its_rule_says_so(rule: str, note: str) -> None:
+    notes = notes_of(converted({"web": web(f"routers.a.rule={rule}")}))
+
+    assert note in notes
+    assert ("also gets" in notes) == bool(note)
+
+
+def test_no_pair_of_rules_opens_a_request_silently() -> None:
+    """Compares the routes with a model of Traefik, for every pair of some rules."""
+    hosts = {"Host(`a.example`)": "a.example", "HostRegexp(`[^.]+.example`)": "*.example", "": "*"}
+    paths = [("PathPrefix", each) for each in ("/", "/a", "/a/", "/a/b/")] + [("Path", "/a")]
+    rules = {
+        f"{text} && {kind}(`{path}`)".removeprefix(" && "): (host, kind, path)
+        for (text, host), (kind, path) in product(hosts.items(), paths)
+    }
+    requests = list(product(("a.example", "b.example", "c"), ("/", "/a", "/ab", "/a/", "/a/b")))
+
+    def selects(rule: str, host: str, path: str) -> bool:
+        pattern, kind, own = rules[rule]
+        return pattern in patterns_for(host) and (
+            path == own or (kind == "PathPrefix" and path.startswith(own))
+        )
+
+    for open_rule, staff_rule, priority in product(rules, rules, (1, 99)):
+        project = converted({"web": with_staff(open_rule, staff_rule, priority)})
+        routes = [manifest.parse(Route, each, "route")[0] for each in routes_of(project)]
+        for host, path in requests:
+            route = route_for(routes, host, path)
+            if route is None or route.allow:
+                continue
+            is_open, is_staff = (selects(each, host, path) for each in (open_rule, staff_rule))
+            case = open_rule, staff_rule, priority, host, path
+            assert not is_staff or (is_open and priority < 50), case
+            assert is_open or "also gets" in notes_of(project), case
+
+
+def route_for(routes: list[Route], host: str, path: str) -> Route | None:
+    """Returns the route that an ingress node selects."""
+    for pattern in patterns_for(host):
+        own = (each for each in routes if each.host == pattern)
+        if found := [each for each in own if (path + PATH_END).startswith(route_prefix(each))]:
+            return max(found, key=lambda each: len(route_prefix(each)))
+    return None
 
 
 @pytest.mark.parametrize("middleware", ["https", "https-redirect@file"])

@@ -2,13 +2,14 @@
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 import yaml
 
 from warren.compose.converting import names
 from warren.compose.converting.proxies.containers import Container
 from warren.compose.converting.proxies.routers import Match, Router, Unconvertible
-from warren.compose.converting.proxies.traefik_rules import wildcard_host
+from warren.compose.converting.proxies.traefik_rules import host_match
 from warren.model.web_addresses import clean_host
 
 _INTERNAL = ("127.0.0.0/8", "10.0.0.0/8", "192.168.0.0/16", "172.16.0.0/12", "fc00::/7")
@@ -82,8 +83,8 @@ def _fill(
     proxy: Container | None,
 ) -> None:
     path, protocol = own.get("VIRTUAL_PATH", "/"), own.get("VIRTUAL_PROTO", "http").lower()
-    name = wildcard_host(host[1:]) if host.startswith("~") else clean_host(host)
-    router.matches = [Match(host=name, path=path)]
+    match = host_match(host[1:]) if host.startswith("~") else Match(host=clean_host(host))
+    router.matches = [replace(match, path=path)]
     if protocol not in _PROTOCOLS:
         raise Unconvertible(f"edge nodes do not speak {protocol}: add a web server to the project")
     if _PROTOCOLS[protocol]:

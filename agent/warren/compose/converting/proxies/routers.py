@@ -6,7 +6,7 @@ from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any
 
 from warren.core.edge import passwords
-from warren.model.web_addresses import ANY_HOST
+from warren.model.web_addresses import ANY_HOST, patterns_for
 
 RESTRICTIONS = ("allow", "users_secret", "forward_auth")
 """The route keys that restrict access."""
@@ -23,6 +23,8 @@ class Match:
     """The requests that one alternative of a rule selects."""
 
     host: str = ANY_HOST
+    is_partial_host: bool = False
+    """True if the rule's pattern admits only some of the names that the wildcard in `host` does."""
     path: str = "/"
     """A prefix of the path, which can end within a segment."""
     is_exact: bool = False
@@ -30,6 +32,11 @@ class Match:
     excluded: tuple[str, ...] = ()
     """The prefixes of the paths that do not match."""
     clients: tuple[str, ...] = ()
+
+    def includes(self, host: str, path: str) -> bool:
+        """Returns True if the host and the path match, whatever `excluded` and `clients` say."""
+        is_path = path == self.path if self.is_exact else path.startswith(self.path)
+        return is_path and self.host in patterns_for(host)
 
 
 @dataclass(slots=True, kw_only=True)

@@ -5,8 +5,9 @@ restrictions is refused, together with the routes that would receive its request
 """
 
 import re
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import Any
 
 from warren.compose.converting.proxies.ingress import Ingress
@@ -47,6 +48,11 @@ class Candidate:
         width = (not match.is_exact, -len(match.path))
         return router.serves_https, not router.is_redirect, *width, router.priority
 
+    def serves(self, host: str, path: str) -> bool:
+        """Returns True if its route includes the request. A route for `/a/` also includes `/a`."""
+        match = self.match
+        return match.includes(host, match.path if path == clean_path(match.path) else path)
+
     def covers(self, other: "Candidate") -> bool:
         """Returns True if its host and path include all requests of the other."""
         mine, theirs = self.match, other.match
@@ -68,17 +74,26 @@ def convert(routers: Sequence[Router], ingress: Ingress) -> list[tuple[Router, d
     while True:  # Each refusal can change which of the remaining routers gets an address.
         _refuse_bypasses(candidates)
         usable = [each for each in candidates if not each.router.refusal]
-        found = []
+        found = {}
         for each in usable:
-            try:
+            with _refusing(each):
                 if _wins(each, usable):
                     _check_wider(each, candidates)
-                    found.append((each.router, _route(each, usable, ingress)))
-            except Unconvertible as error:
-                each.router.refusal = str(error)
-                each.router.is_guard |= bool(each.match.clients) or bool(_restrictions(each))
+                    found[each] = _route(each, usable, ingress)
+        for each in () if any(each.router.refusal for each in usable) else found:
+            with _refusing(each):
+                _check_gained_requests(each, found, candidates)
         if not any(each.router.refusal for each in usable):
-            return found
+            return [(each.router, route) for each, route in found.items()]
+
+
+@contextmanager
+def _refusing(candidate: Candidate) -> Iterator[None]:
+    try:
+        yield
+    except Unconvertible as error:
+        candidate.router.refusal = str(error)
+        candidate.router.is_guard |= bool(candidate.match.clients) or bool(_restrictions(candidate))
 
 
 def _wins(candidate: Candidate, usable: Sequence[Candidate]) -> bool:
@@ -127,18 +142,68 @@ def _check_wider(candidate: Candidate, candidates: Sequence[Candidate]) -> None:
     for path in match.excluded:
         taken = (each for each in siblings if not each.match.is_exact and not each.router.refusal)
         is_taken = any((e.match.host, e.match.path) == (match.host, path) for e in taken)
-        if path.startswith(match.path) and not is_taken:
+        if match.path.startswith(path) or (path.startswith(match.path) and not is_taken):
             raise Unconvertible(f"its rule excludes {path}, which a route cannot do")
     if match.is_exact and match.path != clean_path(match.path):
         raise Unconvertible(f"the exact path of a route cannot end with a slash, like {match.path}")
-    bare = Candidate(router=router, match=replace(match, path=clean_path(match.path)))
-    above = (each for each in siblings if each.covers(bare) and not _is_twin(each, candidate))
-    if bare.match != match and any(_is_stricter(each, candidate) for each in above):
-        router.notes.append(f"also gets the path {bare.match.path}, without the final slash")
     for each in siblings if router.is_diverted else ():
         is_same = each.router.service == router.service and not _is_twin(each, candidate)
         if is_same and _is_stricter(each, candidate):
             raise Unconvertible(f"without its redirect or rewrite, it bypasses {each.router.title}")
+
+
+def _check_gained_requests(
+    candidate: Candidate, routed: Collection[Candidate], candidates: Sequence[Candidate]
+) -> None:
+    """Notes a request that the route gets and its router did not, or raises if that was restricted.
+
+    Routes have no priorities, no final slash and no patterns. The outcome changes only where a rule
+    begins, so one request at the start of each rule and one below it stand for all.
+    """
+    router, match = candidate.router, candidate.match
+    gained = []
+    for host, path in _requests(candidate, candidates):
+        if max((e for e in routed if e.serves(host, path)), key=_specificity) is not candidate:
+            continue
+        # Other clients pass a rule with a condition on their address.
+        rivals = (e for e in candidates if e.router is router or not e.match.clients)
+        selected = (
+            each
+            for each in rivals
+            if each.router.is_secure == router.is_secure
+            and each.match.includes(host, path)
+            and not path.startswith(each.match.excluded)
+            and not (each is candidate and match.is_partial_host and host == match.host)
+        )
+        before = max(selected, key=lambda e: (e.router.priority, *_specificity(e)), default=None)
+        if before is None or before.router.service != router.service:
+            gained.append(f"{host}{path}")
+        elif before.router is not router and _is_stricter(before, candidate):
+            raise Unconvertible(
+                f"its route would also get {host}{path}, which {before.router.title} restricts: "
+                "add that to its rule, or write the routes under x-warren"
+            )
+    if gained:
+        router.notes.append(f"also gets {gained[0]}, which the proxy did not send to its service")
+
+
+def _requests(candidate: Candidate, others: Sequence[Candidate]) -> list[tuple[str, str]]:
+    """Returns the hosts and paths at which a rule begins, among those that the route includes."""
+    own = candidate.match
+    found = dict.fromkeys(
+        (host, path)
+        for each in (own, *(other.match for other in others))
+        for start in (each.path, *each.excluded)
+        for host in (own.host, each.host)
+        for path in (clean_path(start), start, f"{start.rstrip('/')}/x")
+    )
+    return [each for each in found if candidate.serves(*each)]
+
+
+def _specificity(candidate: Candidate) -> tuple[int, ...]:
+    """Returns the sort key by which edge nodes choose among the routes that include a request."""
+    match = candidate.match
+    return match.host != ANY_HOST, not match.host.startswith("*"), match.is_exact, len(match.path)
 
 
 def _is_stricter(one: Candidate, other: Candidate) -> bool:

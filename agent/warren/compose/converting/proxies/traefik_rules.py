@@ -1,6 +1,8 @@
 """Parses the rules of Traefik's routers, such as ``Host(`a.example`) && PathPrefix(`/api`)``."""
 
 import re
+import string
+import warnings
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -9,6 +11,7 @@ from warren.compose.converting.proxies.routers import Match, Unconvertible, inte
 from warren.model.web_addresses import ANY_HOST, clean_host, refuse_host
 
 _TOKEN = re.compile(r"""`[^`]*`|"(?:[^"\\]|\\.)*"|&&|\|\||\w+|\S""")
+_LABEL_CHARACTERS = f"{string.ascii_lowercase}{string.digits}-"
 _ALTERNATIVES_MAX = 200
 _DEPTH_MAX = 20
 _ANY = r"(?:\.[+*]|\[[^\]]+\][+*]|\\w\+)"
@@ -63,15 +66,27 @@ def outline(alternatives: Alternatives) -> list[Match]:
     return found
 
 
-def wildcard_host(pattern: str) -> str:
-    """Returns the route host for a regular expression that is a name or a plain wildcard."""
+def host_match(pattern: str) -> Match:
+    """Returns the match for a regular expression that is a name or a plain wildcard."""
     text = pattern.removeprefix("(?i)").removeprefix("^").removesuffix("$")
     if re.fullmatch(_WILDCARD, text):
-        return ANY_HOST
+        return Match(is_partial_host=_excludes_any(text, f"{_LABEL_CHARACTERS}."))
     host = re.sub(rf"^{_WILDCARD}(?=\\?\.)", "*", text).replace("\\.", ".").replace("\\-", "-")
     if refuse_host(host):
         raise Unconvertible(f"the host pattern {pattern} is not a plain wildcard")
-    return clean_host(host)
+    return Match(host=clean_host(host), is_partial_host=_excludes_any(text, _LABEL_CHARACTERS))
+
+
+def _excludes_any(pattern: str, characters: str) -> bool:
+    """Returns True unless the wildcard in a host pattern is known to admit all the characters."""
+    found = re.search(_ANY, pattern)
+    if found is None:
+        return False
+    try:
+        with warnings.catch_warnings(action="error"):  # Python warns of classes such as [[:alpha:].
+            return not re.fullmatch(found[0], characters, re.IGNORECASE)
+    except (re.error, Warning):
+        return True
 
 
 def _narrowed(match: Match, condition: Condition) -> list[Match]:
@@ -83,9 +98,9 @@ def _narrowed(match: Match, condition: Condition) -> list[Match]:
     if not condition.is_negated:
         match name:
             case "host" | "hostheader" | "hostsni":
-                return _with_hosts(match, [clean_host(value) for value in values])
+                return _with_hosts(match, [Match(host=clean_host(value)) for value in values])
             case "hostregexp" | "hostsniregexp":
-                return _with_hosts(match, [wildcard_host(value) for value in values])
+                return _with_hosts(match, [host_match(value) for value in values])
             case "path" | "pathprefix":
                 found = (_with_path(match, value, is_exact=name == "path") for value in values)
                 return [each for each in found if each is not None]
@@ -94,10 +109,10 @@ def _narrowed(match: Match, condition: Condition) -> list[Match]:
     raise Unconvertible(f"routes have no condition like {'!' * condition.is_negated}{name}()")
 
 
-def _with_hosts(match: Match, names: Sequence[str]) -> list[Match]:
+def _with_hosts(match: Match, hosts: Sequence[Match]) -> list[Match]:
     if match.host != ANY_HOST:
         raise Unconvertible("its rule requires two hosts at once")
-    return [replace(match, host=name) for name in names]
+    return [replace(match, host=each.host, is_partial_host=each.is_partial_host) for each in hosts]
 
 
 def _with_path(match: Match, path: str, *, is_exact: bool) -> Match | None:
