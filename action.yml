@@ -10,7 +10,8 @@ inputs:
   owner:
     description: Owner of the declaration, such as the repository name. Objects that it no longer declares are removed.
   context:
-    description: Contents of a context file from `warren access issue NAME --file FILE`. Store it as a secret.
+    description: >-
+      Contents of a context file from `warren access issue NAME --role deployer --file FILE`. Store it as a secret.
     required: true
   wait-timeout:
     description: How long to wait until all tasks are running.
