@@ -74,6 +74,7 @@ class CustomResourceDefinitionView:
     resources: int = 0
     """The number of objects of this kind."""
     provenance: Provenance | None = None
+    created_at: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -81,6 +81,7 @@ class ImportView:
     """The status of each peer, in the order of `spec.from_`."""
     warnings: tuple[str, ...] = ()
     provenance: Provenance | None = None
+    created_at: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

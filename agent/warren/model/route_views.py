@@ -30,6 +30,7 @@ class RouteView:
     """
     owner: str = ""
     """The owner of the standalone route, or of the service."""
+    created_at: datetime | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

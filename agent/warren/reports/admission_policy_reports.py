@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from warren.model import manifest
+from warren.model import manifest, units
 from warren.model.admission import AdmissionPolicySpec, AdmissionPolicyView
 
 
@@ -17,6 +17,7 @@ def report(view: AdmissionPolicyView) -> dict[str, Any]:
             for each in view.violations
         ],
         "owner": policy.provenance.owner if policy.provenance else "",
+        "created_at": units.format_time(policy.created_at),
         "expected_version": policy.version,
     }
 

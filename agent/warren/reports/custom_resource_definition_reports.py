@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from warren.model import manifest
+from warren.model import manifest, units
 from warren.model.custom_resources import CustomResourceDefinitionView
 from warren.model.provenance import Provenance
 
@@ -14,5 +14,6 @@ def report(view: CustomResourceDefinitionView) -> dict[str, Any]:
         "resources": view.resources,
         "owner": (view.provenance or Provenance()).owner,
         "version": view.version,
+        "created_at": units.format_time(view.created_at) if view.created_at else None,
         "expected_version": view.version,
     }

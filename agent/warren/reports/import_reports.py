@@ -27,6 +27,7 @@ def report(view: ImportView) -> dict[str, Any]:
         ],
         "warnings": list(view.warnings),
         "owner": view.provenance.owner if view.provenance else "",
+        "created_at": units.format_time(view.created_at) if view.created_at else None,
         "expected_version": view.version,
     }
 

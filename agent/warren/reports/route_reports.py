@@ -17,6 +17,7 @@ def report(view: RouteView) -> dict[str, Any]:
         "problems": list(view.problems),
         "pending": view.pending,
         "owner": view.owner,
+        "created_at": units.format_time(view.created_at) if view.created_at else None,
         "expected_version": view.version,
     }
 

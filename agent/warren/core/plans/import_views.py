@@ -34,6 +34,7 @@ def view(state: ClusterState, name: str, heard_at: HeardAt = lambda _: None) -> 
     return ImportView(
         spec=stored.spec,
         version=stored.version,
+        created_at=stored.created_at,
         vip=stored.vip,
         has_local_service=has_local_service,
         local_tasks=local_tasks,

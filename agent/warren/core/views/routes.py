@@ -155,6 +155,7 @@ class _ViewBuilder:
             problems=(*self._problems(spec), *self._reported(id_, spec)),
             pending=self._is_pending(id_, spec, version),
             owner=holder.provenance.owner if holder.provenance else "",
+            created_at=holder.created_at,
         )
 
     def _is_pending(self, id_: str, spec: NamedRoute, version: int) -> bool:

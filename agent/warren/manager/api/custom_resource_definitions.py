@@ -129,4 +129,5 @@ def _view(state: ClusterState, name: str) -> CustomResourceDefinitionView:
         version=stored.version,
         resources=len(state.custom_resources_of(name)),
         provenance=stored.provenance,
+        created_at=stored.created_at,
     )

@@ -51,12 +51,14 @@ def test_routes_of_services_and_objects_are_shown_with_their_certificates() -> N
         id="shop.routes[1]",
         spec=NamedRoute(name="", host="a.example", tls=RouteTls.OFF, service="shop"),
         version=1,
+        created_at=NOON,
         problems=("w1: port 80 is held by nginx",),
     )
     assert shop == RouteView(
         id="shop.routes[0]",
         spec=NamedRoute(name="", host="shop.example", service="shop"),
         version=1,
+        created_at=NOON,
         certificate=CertificateState.ISSUED,
         expires_at=certificate.facts.not_after if certificate.facts else NOON,
         problems=("w1: port 80 is held by nginx",),
