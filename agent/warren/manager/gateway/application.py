@@ -23,6 +23,7 @@ from warren.manager.gateway import (
     security_check,
     streams,
     workloads,
+    yaml_manifests,
 )
 from warren.manager.gateway.authentication import Authenticator
 from warren.manager.gateway.endpoints import ENDPOINTS, PREFIX, RestEndpoint
@@ -78,6 +79,11 @@ def create_app(
         Route(
             f"{PREFIX}/terminals/{{terminal}}/input",
             sessions.renewing(terminals.write),
+            methods=["POST"],
+        ),
+        Route(
+            PREFIX + yaml_manifests.PATH,
+            sessions.renewing(partial(yaml_manifests.handle, calls)),
             methods=["POST"],
         ),
         Route(f"{PREFIX}/audit", sessions.renewing(partial(audit.handle, calls)), methods=["GET"]),

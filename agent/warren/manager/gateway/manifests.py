@@ -37,7 +37,7 @@ def of_view(message: Message) -> dict[str, Any]:
         case ServiceView():
             return _service(view.service.spec)
         case ConfigView() if not view.spec.from_:
-            return {**_written(view.spec), **_content(view.versions[-1].data)}
+            return {**_written(view.spec), **content(view.versions[-1].data)}
         case RouteView() if not view.spec.name:
             service = view.id.partition(".")[0]
             problem = f"route {view.id} is part of service {service}; get the service's manifest"
@@ -65,7 +65,8 @@ def _unpinned(spec: ServiceSpec) -> ServiceSpec:
     )
 
 
-def _content(data: bytes) -> dict[str, str]:
+def content(data: bytes) -> dict[str, str]:
+    """Returns the key of a manifest that holds a config's value."""
     if b"\0" not in data:  # A manifest's strings cannot contain it.
         with suppress(UnicodeDecodeError):
             return {"content": data.decode()}

@@ -27,6 +27,7 @@ from warren.manager.gateway import (
     streams,
     terminal_requests,
     workloads,
+    yaml_manifests,
 )
 from warren.manager.gateway.endpoints import CONTROL, ENDPOINTS, PREFIX, RestEndpoint
 from warren.manager.gateway.lists import TaskRow
@@ -406,7 +407,20 @@ def _extra_paths() -> dict[str, Schema]:
     service = {"name": "service", "in": "query", "schema": text}
     anything: Schema = {"type": "object"}
     severity: Schema = {"type": "string", "enum": list(FAIL_ON), "default": "high"}
+    collection = {**text, "enum": list(yaml_manifests.PUTS)}
+    source = {**anything, "properties": dict.fromkeys(yaml_manifests.KEYS, text)}
     return {
+        yaml_manifests.PATH: {
+            "post": {
+                "operationId": "convertManifest",
+                "summary": "convert a manifest in YAML to the JSON that PUT accepts",
+                "parameters": [
+                    {"name": "collection", "in": "path", "required": True, "schema": collection}
+                ],
+                "requestBody": {**body, "content": {"application/json": {"schema": source}}},
+                "responses": _responses(anything),
+            }
+        },
         "/events": {
             "get": {
                 "operationId": "getEvents",

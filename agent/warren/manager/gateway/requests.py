@@ -62,7 +62,7 @@ def declare(message: Any, endpoint: RestEndpoint, name: str, data: object) -> No
         raise InvalidInput(f"must be {name}, as in the request URL", path=f"{noun}.name")
     if noun == "cluster":
         data.pop("name")
-    found = _parse(endpoint, data)
+    found = parse(endpoint, data)
     is_whole = endpoint.verb == "PUT" and not endpoint.fixed
     given = _all_fields(found) if is_whole else found.fields
     if noun == "node":  # The URL may hold the node's ID, which must not rename it.
@@ -83,7 +83,8 @@ def set_status(message: Any, data: object) -> None:
     message.status.CopyFrom(convert.to_message(status))
 
 
-def _parse(endpoint: RestEndpoint, data: object) -> Declared[Any]:
+def parse(endpoint: RestEndpoint, data: object) -> Declared[Any]:
+    """Parses the manifest of the object that the endpoint applies."""
     if endpoint.noun == "cluster":
         spec, given = manifest.parse_cluster(data)
         return Declared(spec=spec, fields=given)

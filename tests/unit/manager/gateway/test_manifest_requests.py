@@ -2,6 +2,8 @@
 
 from typing import Any
 
+import pytest
+
 from tests.unit.manager.gateway.gateway_kit import Site
 
 IMAGE = {"image": "nginx:1"}
@@ -68,3 +70,56 @@ async def test_put_resets_the_sharing_of_a_secret_and_keeps_its_value(site: Site
     assert patched.body["after"]["export_to"] == ["west"]
     assert (put.body["after"]["export_to"], put.body["number"]) == ([], 2)
     assert (without_value.status, local.body["after"]["from"]) == (400, "")
+
+
+WEB = {"name": "web", "image": "a", "env": {"UMASK": "022"}}
+DOUBLING = "".join(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}]\n" for n in range(17))
+
+
+@pytest.mark.parametrize(
+    ("collection", "text", "expected"),
+    [
+        ("services", "{image: a, env: {UMASK: 022}}", WEB),
+        ("services", "service: {name: web, image: a, env: {UMASK: 022}}", WEB),
+        ("services", "x-a: &a {UMASK: 022}\nservices: {web: {image: a, env: *a}}", WEB),
+        ("services", "{name: web, replicas: 1}", {"name": "web", "replicas": 1}),
+        ("routes", "{name: a, service: b}", {"name": "a", "service": "b"}),
+        ("configs", "configs: [{name: a, content: 1.10}]", {"name": "a", "content": "1.10"}),
+    ],
+)
+async def test_yaml_is_converted_as_the_cli_reads_it(
+    site: Site, collection: str, text: str, expected: dict[str, Any]
+) -> None:
+    found = await site.ask("POST", f"/manifests/{collection}", {"yaml": text, "name": "web"})
+
+    assert found.body == expected
+
+
+@pytest.mark.parametrize(
+    ("collection", "text", "message"),
+    [
+        ("services", "", "must declare one service and nothing else"),
+        ("services", "services: {a: {}, b: {}}", "must declare one service and nothing else"),
+        ("services", "{service: {}, configs: {a: {}}}", "must declare one service and nothing"),
+        ("services", "image: [", "yaml:1: "),
+        ("services", "{image: a, env: {A: }}", "web.env.A: "),
+        ("services", f"a0: &a0 x\n{DOUBLING}", "has more than 100,000 values"),
+        ("services", "&a [*a]", "has more than 100,000 values"),
+        ("services", "[" * 100, "or 64 levels"),
+        ("services", None, "must be an object with the string yaml"),
+        ("configs", "src: motd.txt", "cannot refer to a file"),
+        ("secrets", "value: x", "must not contain the secret's value"),
+        ("admission-policies", "{}", "operator"),
+        ("nodes", "{}", "no such collection"),
+    ],
+    ids=lambda value: str(value)[:20],
+)
+async def test_yaml_that_put_could_not_apply_is_refused(
+    site: Site, collection: str, text: str | None, message: str
+) -> None:
+    deployer = await site.token("dora", "deployer")
+    body = {"yaml": text, "name": "web"}
+
+    found = await site.ask("POST", f"/manifests/{collection}", body, authorization=deployer)
+
+    assert message in found.body["message"]
