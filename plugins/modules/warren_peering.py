@@ -31,8 +31,10 @@ options:
         a token, the peering must exist.
       - V(paused) stops all traffic and all exchange with the peer, and keeps the peering.
       - V(absent) removes the peering. This fails while anything is imported from the peer.
+      - V(forgotten) lets another cluster take the name of a removed peering, and so get what is
+        still exported to that name. It was added in version 0.4.0.
     type: str
-    choices: [invited, present, paused, absent]
+    choices: [invited, present, paused, absent, forgotten]
     default: present
   token:
     description:
@@ -151,7 +153,13 @@ except ImportError as error:
 
 def main() -> None:
     """Runs the module."""
-    steps = {"invited": invite, "present": present, "paused": pause, "absent": remove}
+    steps = {
+        "invited": invite,
+        "present": present,
+        "paused": pause,
+        "absent": remove,
+        "forgotten": forget,
+    }
     module = WarrenModule(
         {
             "name": {"type": "str", "required": True},
@@ -221,6 +229,11 @@ def pause(module: WarrenModule, client: "Client") -> dict[str, Any]:
 def remove(module: WarrenModule, client: "Client") -> dict[str, Any]:
     """Removes the peering."""
     return result(client.delete_peering(module.params["name"], dry_run=module.check_mode))
+
+
+def forget(module: WarrenModule, client: "Client") -> dict[str, Any]:
+    """Forgets which cluster had the name."""
+    return result(client.forget_peer(module.params["name"], dry_run=module.check_mode))
 
 
 def find(client: "Client", name: str) -> PeeringView | None:

@@ -11,7 +11,7 @@ from warren.client import connect, contexts, issuing
 from warren.model.accesses import AccessRole
 from warren.state.commands import RemovePeering
 
-from tests.harness.in_memory.peering import LOOPBACK, Pair, configure, unpeered
+from tests.harness.in_memory.peering import LOOPBACK, Pair, configure, remove_former_peer, unpeered
 from tests.modules.conftest import Call, Play, PlayResult, task
 
 __all__ = ["unpeered"]
@@ -82,6 +82,22 @@ def test_a_wait_fails_with_its_reason_and_a_peering_is_paused_and_removed(call: 
     assert waited["msg"].endswith("waiting for east to accept the invitation")
     assert [paused["diff"][key]["paused"] for key in ("before", "after")] == [False, True]
     assert (resumed["changed"], removed["peering"], missing["error"]) == (True, {}, "NotFound")
+
+
+def test_the_playbook_replaces_a_peer_only_after_it_is_forgotten(
+    clusters: Pair, call: Call, playbook: Play
+) -> None:
+    remove_former_peer(clusters[0], "east")
+    secret = {"context": "west", "name": "key", "value": "s3cret", "export_to": ["east"]}
+    call(task("warren_secret", secret))
+    forget = {**WEST, "state": "forgotten"}
+
+    refused = playbook(*PLAYBOOK)
+    results = call(*(task("warren_peering", forget, check=c) for c in (True, False, False))).results
+
+    assert (refused.code != 0, "warren peering forget east" in refused.output) == (True, True)
+    assert [each["changed"] for each in results] == [True, True, False]
+    assert changed(playbook(*PLAYBOOK)) == 2
 
 
 def test_the_playbook_peers_and_repairs_without_showing_the_token(

@@ -110,6 +110,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "AcceptPeering", USERS, changes=True),
     Method("Control", "PausePeering", USERS, changes=True),
     Method("Control", "ResumePeering", USERS, changes=True),
+    Method("Control", "ForgetPeer", USERS, changes=True),
     Method("Control", "CheckNodes", USERS, changes=True),
     Method("Control", "ListImages", READERS),
     Method("Control", "PruneImages", USERS, changes=True),

@@ -279,6 +279,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
                 _registered_method=True)
+        self.ForgetPeer = channel.unary_unary(
+                '/warren.v1.Control/ForgetPeer',
+                request_serializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+                _registered_method=True)
         self.ApplyRoute = channel.unary_unary(
                 '/warren.v1.Control/ApplyRoute',
                 request_serializer=warren_dot_api_dot_warren__pb2.ApplyRouteRequest.SerializeToString,
@@ -989,6 +994,12 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeletePeering(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ForgetPeer(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1743,6 +1754,11 @@ def add_ControlServicer_to_server(servicer, server):
             ),
             'DeletePeering': grpc.unary_unary_rpc_method_handler(
                     servicer.DeletePeering,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.PeeringChange.SerializeToString,
+            ),
+            'ForgetPeer': grpc.unary_unary_rpc_method_handler(
+                    servicer.ForgetPeer,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ChangePeeringRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.PeeringChange.SerializeToString,
             ),
@@ -3478,6 +3494,33 @@ class Control:
             request,
             target,
             '/warren.v1.Control/DeletePeering',
+            warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ForgetPeer(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ForgetPeer',
             warren_dot_api_dot_warren__pb2.ChangePeeringRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.PeeringChange.FromString,
             options,

@@ -90,6 +90,7 @@ class ControlStub:
     PausePeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]
     ResumePeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]
     DeletePeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]
+    ForgetPeer: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]
     ApplyRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ApplyRouteRequest, _warren_pb2.RouteApplied]
     GetRoute: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]
     ListRoutes: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]
@@ -247,6 +248,7 @@ class ControlAsyncStub(ControlStub):
     PausePeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
     ResumePeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
     DeletePeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
+    ForgetPeer: _aio.UnaryUnaryMultiCallable[_warren_pb2.ChangePeeringRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
     ApplyRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.ApplyRouteRequest, _warren_pb2.RouteApplied]  # type: ignore[assignment]
     GetRoute: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetRouteRequest, _warren_pb2.RouteView]  # type: ignore[assignment]
     ListRoutes: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListRoutesRequest, _warren_pb2.ListRoutesResponse]  # type: ignore[assignment]
@@ -691,6 +693,13 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
 
     @_abc_1.abstractmethod
     def DeletePeering(
+        self,
+        request: _warren_pb2.ChangePeeringRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.PeeringChange, _abc.Awaitable[_warren_pb2.PeeringChange]]: ...
+
+    @_abc_1.abstractmethod
+    def ForgetPeer(
         self,
         request: _warren_pb2.ChangePeeringRequest,
         context: _ServicerContext,

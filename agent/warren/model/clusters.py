@@ -1,6 +1,7 @@
 """Defines the cluster's identity, settings, CA and join tokens."""
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import Enum
 from ipaddress import IPv4Network
@@ -187,6 +188,8 @@ class Cluster:
     provenance: Provenance | None = None
     identity_ca: IdentityCa | None = None
     """The CA of the tasks' identities. The leader creates it when a task first needs one."""
+    former_peers: Mapping[str, str] = field(default_factory=dict)
+    """The cluster ID of each removed peering, by name. Specs may still refer to the name."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -52,6 +52,7 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.RedeemInvitation: ("redeemed", "peering", "name"),
     c.AcceptInvitation: ("accepted", "peering", "name"),
     c.RemovePeering: ("removed", "peering", "name"),
+    c.ForgetPeer: ("forgot", "peering", "name"),
     c.BeginStoreMove: ("requested a move to", "store", "engine.value"),
 }
 """The action, the object kind, and the attribute that holds the object's name, by command type."""

@@ -119,3 +119,10 @@ def admit(acceptor: InMemoryManager, name: str, cluster_id: str) -> DialerCreden
 
 def _version(state: ClusterState, name: str) -> int:
     return state.peerings[name].version if name in state.peerings else 0
+
+
+def remove_former_peer(manager: InMemoryManager, name: str) -> None:
+    """Leaves the record of a removed peering with a cluster that no longer exists."""
+    state = manager.state
+    assert state.cluster is not None
+    manager.state = replace(state, cluster=replace(state.cluster, former_peers={name: "old-id"}))

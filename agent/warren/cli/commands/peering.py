@@ -47,6 +47,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     add_change("pause", "stop all traffic and exchange with a peer", pause)
     add_change("resume", "resume a paused peering", resume)
     group.add_rm()
+    add_change("forget", "let another cluster take a removed peer's name and exports", forget)
 
 
 def _add_invite_options(parser: argparse.ArgumentParser) -> None:
@@ -192,6 +193,18 @@ def resume(options: Options) -> int:
     with common.client(options) as client:
         change = client.resume_peering(options.peering, dry_run=options.dry_run)
     return _print_change(options, options.peering, change, "resumed")
+
+
+def forget(options: Options) -> int:
+    """Forgets which cluster had the name of a removed peering."""
+    name = options.peering
+    with common.client(options) as client:
+        changed = client.forget_peer(name, dry_run=options.dry_run).changed
+    if options.output != "table":
+        return common.show_data(options, {"name": name, "changed": changed})
+    result = "forgotten" if changed else "no removed peering has this name"
+    print(f"{name}: {result}{common.dry_run_mark(options)}")
+    return 0
 
 
 def _print_change(options: Options, name: str, change: PeeringChange, verb: str) -> int:

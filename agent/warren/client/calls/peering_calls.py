@@ -68,3 +68,7 @@ class PeeringCalls(RpcCalls):
     def delete_peering(self, name: str, *, dry_run: bool = False) -> PeeringChange:
         """Removes a peering. Raises FailedPrecondition if anything is imported from it."""
         return self._rpc("DeletePeering", PeeringChange, name=name, dry_run=dry_run)
+
+    def forget_peer(self, name: str, *, dry_run: bool = False) -> PeeringChange:
+        """Lets another cluster take the name of a removed peering, and with it the exports."""
+        return self._rpc("ForgetPeer", PeeringChange, name=name, dry_run=dry_run)

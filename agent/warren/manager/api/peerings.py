@@ -35,6 +35,7 @@ from warren.model.peerings import (
 from warren.model.services import Secret
 from warren.pki import certificates
 from warren.state import commands as c
+from warren.state import versions
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 
@@ -194,8 +195,24 @@ class PeeringsApi:
             command = None
             if (stored := state.peerings.get(name)) is not None:
                 options.require_version(stored.version, f"peering {name}")
-                command = c.RemovePeering(name=name, expected_version=stored.version)
+                since = versions.FIELDS_SINCE[c.RemovePeering, "remember"]
+                remember = self._context.store.knows(since)
+                command = c.RemovePeering(
+                    name=name, expected_version=stored.version, remember=remember
+                )
             return self._intent(state, name, command, "removed")
+
+        return await execute_write(self._context, WriteOptions.of(request, caller), decide)
+
+    async def forget_peer(
+        self, request: warren_pb2.ChangePeeringRequest, caller: ApiCaller
+    ) -> warren_pb2.PeeringChange:
+        name = request.name
+
+        def decide(state: ClusterState, options: WriteOptions) -> _Intent:
+            options.require_stored(state.peerings.get(name), f"peering {name}")
+            command = c.ForgetPeer(name=name) if name in cluster_of(state).former_peers else None
+            return self._intent(state, name, command, "forgotten")
 
         return await execute_write(self._context, WriteOptions.of(request, caller), decide)
 

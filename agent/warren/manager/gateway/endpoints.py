@@ -169,6 +169,7 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _post("/peerings/{name}/accept", "AcceptPeering"),
     _post("/peerings/{name}/pause", "PausePeering"),
     _post("/peerings/{name}/resume", "ResumePeering"),
+    _post("/peerings/{name}/forget", "ForgetPeer"),
     _get("/join-tokens", "ListJoinTokens"),
     _post("/join-tokens", "CreateJoinToken"),
     _delete("/join-tokens/{id}", "DeleteJoinToken"),

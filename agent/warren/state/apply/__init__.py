@@ -213,6 +213,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return peerings.put_spec(state, command)
         case c.RemovePeering():
             return peerings.remove(state, command)
+        case c.ForgetPeer():
+            return peerings.forget(state, command)
         case c.BeginStoreMove():
             return state
         case c.SetCa():

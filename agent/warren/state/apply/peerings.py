@@ -4,6 +4,7 @@ The rules are in `state/peerings.py`. They are enforced here as well as in the A
 requests may involve the same cluster or name concurrently.
 """
 
+from collections.abc import Mapping
 from datetime import datetime
 
 from warren.model.links import PeeringRole
@@ -65,9 +66,22 @@ def put_spec(state: ClusterState, command: c.PutPeeringSpec) -> ClusterState:
 
 def remove(state: ClusterState, command: c.RemovePeering) -> ClusterState:
     """Removes a peering that nothing is imported from."""
-    _expected(state, command.name, command.expected_version)
+    peer = _expected(state, command.name, command.expected_version).cluster_id
     _reject_if(peerings.removal_conflict(state, command.name))
+    if command.remember and peer:
+        state = _with_former(state, {**peerings.former_peers(state), command.name: peer})
     return replace(state, peerings=maps.without(state.peerings, command.name))
+
+
+def forget(state: ClusterState, command: c.ForgetPeer) -> ClusterState:
+    """Forgets which cluster had the name of a removed peering."""
+    former = peerings.former_peers(state)
+    return _with_former(state, {name: former[name] for name in former if name != command.name})
+
+
+def _with_former(state: ClusterState, former: Mapping[str, str]) -> ClusterState:
+    assert state.cluster is not None
+    return replace(state, cluster=replace(state.cluster, former_peers=former))
 
 
 def _stored_or_new(state: ClusterState, name: str, role: PeeringRole, now: datetime) -> Peering:

@@ -73,6 +73,7 @@ from warren.state.commands.nodes import SetNodePublicKey as SetNodePublicKey
 from warren.state.commands.nodes import SetNodeSeenAddress as SetNodeSeenAddress
 from warren.state.commands.nodes import SetNodeStatus as SetNodeStatus
 from warren.state.commands.peerings import AcceptInvitation as AcceptInvitation
+from warren.state.commands.peerings import ForgetPeer as ForgetPeer
 from warren.state.commands.peerings import PutInvitation as PutInvitation
 from warren.state.commands.peerings import PutPeeringSpec as PutPeeringSpec
 from warren.state.commands.peerings import RedeemInvitation as RedeemInvitation
@@ -278,6 +279,7 @@ Command = (
     | PutPeeringSpec
     | RedeemInvitation
     | RemovePeering
+    | ForgetPeer
     | PutRanking
     | ExpireRanking
     | RemoveRanking

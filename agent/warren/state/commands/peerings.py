@@ -55,10 +55,20 @@ class PutPeeringSpec:
     expected_version: int
 
 
-@since(6)
+@since(6, remember=7)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RemovePeering:
     """Removes a peering with its links and its credential. Proposed by the API."""
 
     name: str
     expected_version: int
+    remember: bool = False
+    """True to record the peer's cluster ID in `Cluster.former_peers`."""
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ForgetPeer:
+    """Lets another cluster take the name of a removed peering. Proposed by the API."""
+
+    name: str

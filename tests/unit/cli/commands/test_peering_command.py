@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness.in_memory.peering import Pair, unpeered
+from tests.harness.in_memory.peering import Pair, remove_former_peer, unpeered
 from tests.unit.cli.command import CliResult, Run
 
 __all__ = ["unpeered"]
@@ -65,6 +65,18 @@ def test_a_token_is_read_from_a_file_or_an_argument(peering: Run, tmp_path: Path
         False,
         True,
     )
+
+
+def test_a_former_peer_is_forgotten_once(peering: Run, unpeered: Pair) -> None:
+    remove_former_peer(unpeered[0], "east")
+
+    said = [peering("west", "forget", "east", *more).out for more in (["--dry-run"], [], [])]
+
+    assert said == [
+        "east: forgotten (dry run)\n",
+        "east: forgotten\n",
+        "east: no removed peering has this name\n",
+    ]
 
 
 def test_a_peering_is_paused_resumed_and_removed(peering: Run) -> None:

@@ -68,7 +68,7 @@ EXEMPT = {
         *("RotateSecretKeys", "RotateKeys", "RotateCa", "RotateIdentityCa"),
         *("CreateJoinToken", "DeleteJoinToken", "CreateToken", "IssueOperatorCertificate"),
         *("RenewAccess", "RevokeAccess", "InvitePeer", "AcceptPeering", "DeletePeering"),
-        *("PausePeering", "ResumePeering", "CheckNodes"),
+        *("PausePeering", "ResumePeering", "ForgetPeer", "CheckNodes"),
     ),
 }
 

@@ -17,6 +17,7 @@ from warren.client.readiness import peering_waits
 from warren.manager import authorization
 from warren.manager.authorization import ApiCaller
 from warren.manager.federation import redemption
+from warren.model import declarations
 from warren.model.errors import (
     FailedPrecondition,
     InvalidInput,
@@ -33,7 +34,14 @@ from warren.pki import certificates
 
 from tests.harness.in_memory.fixtures import config_dir, start_manager
 from tests.harness.in_memory.manager import InMemoryManager
-from tests.harness.in_memory.peering import LOOPBACK, Pair, add_border_nodes, configure, unpeered
+from tests.harness.in_memory.peering import (
+    LOOPBACK,
+    Pair,
+    add_border_nodes,
+    configure,
+    remove_former_peer,
+    unpeered,
+)
 
 __all__ = ["config_dir", "start_manager", "unpeered"]
 
@@ -268,6 +276,70 @@ def test_a_peering_that_the_dialer_removed_is_repaired(both: Clusters) -> None:
     both.peer()
 
     assert removed == [True, False]
+
+
+ROUTE = {"host": "shop.example"}
+WEB = {"image": "web:1", "ports": [{"target": 80}]}
+
+
+def declare(client: Client, **sections: list[dict[str, object]]) -> None:
+    client.apply_declaration(declarations.parse(sections, str.encode))
+
+
+@pytest.fixture
+def south(start_manager: Callable[..., InMemoryManager], client_of: Connect) -> Client:
+    add_border_nodes(manager := start_manager("south-id"), "m2")
+    return client_of(manager)
+
+
+@pytest.mark.parametrize(
+    "sections",
+    [
+        {"services": [{"name": "a", **WEB, "export_to": ["east"]}]},
+        {"secrets": [{"name": "a", "value": "x", "export_to": ["east"]}]},
+        {"configs": [{"name": "a", "content": "x", "export_to": ["east"]}]},
+        {"services": [{"name": "a", **WEB, "routes": [ROUTE | {"tls_export_to": ["east"]}]}]},
+        {"routes": [{"name": "a", **ROUTE, "redirect": "https://a.example", "tls_from": "east"}]},
+    ],
+)
+def test_another_cluster_does_not_get_the_name_of_a_removed_peer_that_is_still_used(
+    both: Clusters, south: Client, sections: dict[str, list[dict[str, object]]]
+) -> None:
+    declare(both.west, **sections)
+    both.east.accept_peering("west", both.invite())
+    both.west.delete_peering("east")
+    both.invite()
+    both.west.delete_peering("east")
+
+    with pytest.raises(FailedPrecondition, match="warren peering forget east"):
+        south.accept_peering("west", both.invite())
+
+    assert both.east.accept_peering("west", both.invite()).changed
+
+
+def test_a_name_is_free_once_it_is_forgotten_or_unused(both: Clusters) -> None:
+    remove_former_peer(both.dialer, "west")
+    remove_former_peer(both.acceptor, "east")
+    declare(both.east, secrets=[{"name": "a", "value": "x", "export_to": ["west"]}])
+    token = both.invite()
+
+    for dry_run in True, False:
+        with pytest.raises(FailedPrecondition, match="belonged to another cluster"):
+            both.east.accept_peering("west", token, dry_run=dry_run)
+    forgotten = [both.east.forget_peer("west", dry_run=dry).changed for dry in (True, False, False)]
+    both.east.accept_peering("west", token)
+
+    assert forgotten == [True, True, False]
+    assert "forgot peering west" in [what for _, what in audited(both.dialer)]
+    declare(both.west, secrets=[{"name": "a", "value": "x", "export_to": ["east"]}])
+    assert both.east.accept_peering("west", both.invite()).changed
+
+
+def test_a_peering_is_removed_while_a_manager_cannot_remember_it(both: Clusters) -> None:
+    both.east.accept_peering("west", both.invite())
+    both.acceptor.downgrade_managers(6)
+
+    assert both.west.delete_peering("east").changed
 
 
 def test_a_peering_in_use_is_not_removed(both: Clusters) -> None:
