@@ -13,7 +13,9 @@ description:
   - Writes a context file for a user. It contains a locally generated private key and a certificate
     signed by the cluster. The certificate is renewed automatically when the file is used in the
     last third of its lifetime.
-  - A revocation takes effect on the user's next API call.
+  - If the file holds a credential of the same user that allows more than the new one, by its role,
+    its kinds or its final date, the module revokes it.
+  - A revocation also ends the commands, logs and watches that the credential has open.
 author:
   - The Warren authors (@warren)
 options:
@@ -52,6 +54,13 @@ options:
         to renew it, such as an AWX credential.
     type: str
     default: 30d
+  not_after:
+    description:
+      - Final date of the credential, which no renewal passes. It is a date such as V(2027-03-01),
+        which means 00:00 UTC, or a time such as V(2027-03-01T18:00+01:00).
+      - Once it has passed, the module issues nothing, and warns.
+    type: str
+    version_added: 0.4.0
   token:
     description:
       - Whether to write a REST API token to O(file) instead of a context. The module replaces the
@@ -99,6 +108,13 @@ EXAMPLES = r"""
     controls: [database]
     file: /etc/database-controller/warren.yml
 
+- name: Give a contractor access until the end of February
+  warren.core.warren_access:
+    name: carl
+    role: deployer
+    not_after: "2027-03-01"
+    file: carl.yml
+
 - name: Revoke all credentials of a user
   warren.core.warren_access:
     name: anna
@@ -108,8 +124,8 @@ EXAMPLES = r"""
 RETURN = r"""
 access:
   description:
-    The credential, without its certificate. Empty if O(state=absent), and in check mode if a new
-    one would be issued.
+    The credential, without its certificate. Empty if O(state=absent), if O(not_after) has passed,
+    and in check mode if a new one would be issued.
   returned: success
   type: dict
   sample:
@@ -124,6 +140,12 @@ file:
   description: Path of the context or token file.
   returned: with O(state=present)
   type: str
+revoked:
+  description: IDs of the credentials that were revoked, because a more limited one replaced them.
+  returned: with O(state=present)
+  type: list
+  elements: str
+  version_added: 0.4.0
 duration:
   description: Time that the module took, in seconds.
   returned: always
@@ -146,12 +168,15 @@ from ansible_collections.warren.core.plugins.module_utils.api.warren import Warr
 
 try:
     from collections.abc import Iterable
-    from datetime import UTC, datetime
+    from contextlib import suppress
+    from datetime import UTC, datetime, timedelta
     from pathlib import Path
 
     from warren.bootstrap import access_tokens
-    from warren.client import issuing
+    from warren.client import Client, contexts, issuing
+    from warren.model import accesses
     from warren.model.accesses import Access, AccessRole, controlled_kinds, is_revoked
+    from warren.model.errors import WarrenError
     from warren.reports import credential_reports
 except ImportError as error:
     imports.failed(error)
@@ -170,6 +195,7 @@ def main() -> None:
             },
             "controls": {"type": "list", "elements": "str", "default": []},
             "valid": {"type": "str", "default": "30d"},
+            "not_after": {"type": "str"},
             "token": {"type": "bool", "default": False, "no_log": False},
             "file": {"type": "path"},
         },
@@ -185,31 +211,65 @@ def present(module: WarrenModule) -> dict[str, Any]:
     name, role = module.params["name"], AccessRole(module.params["role"])
     file = Path(module.params["file"])
     valid, controls = module.duration("valid"), controlled_kinds(module.params["controls"], role)
-    wanted = (name, role, valid, controls)
+    text, now = module.params["not_after"], datetime.now(UTC)
+    not_after = accesses.parse_final_date(text) if text is not None else None
+    accesses.check_validity(valid, None, now)
+    limits: dict[str, Any] = {"role": role, "controls": controls, "not_after": not_after}
+    is_over = not_after is not None and not_after <= now
+    if is_over:
+        module.warn(f"the access of {name} ended at {text}, so no credential is issued")
     with module.client() as client:
-        found = credential_in_file(module, client.list_accesses())
-        if found is not None and (found.name, found.role, found.valid, found.controls) == wanted:
-            return {"changed": False, "file": str(file), "access": credential_reports.access(found)}
+        stored = [each for each in client.list_accesses() if each.name == name]
+        found = None if is_over else credential_in_file(module, stored)
+        result: dict[str, Any] = {"changed": False, "file": str(file), "access": {}, "revoked": []}
+        wanted = (valid, role, controls, not_after)
+        if found and (found.valid, found.role, found.controls, found.not_after) == wanted:
+            return result | {"access": credential_reports.access(found)}
+        held = id_in(file)
+        revoked = [each.id for each in stored if each.id == held and each.exceeds(**limits)]
+        result |= {"changed": bool(revoked) or not is_over, "revoked": revoked}
         if module.check_mode:
-            return {"changed": True, "file": str(file), "access": {}}
-        if module.params["token"]:
-            token = client.create_token(name, role=role, valid=valid, controls=controls)
-            issuing.write_text(file, token.text + "\n")
-        else:
-            issuing.write(
-                file, issuing.issue(client, name, role=role, valid=valid, controls=controls)
-            )
-        issued = credential_in_file(module, client.list_accesses())
-        report = credential_reports.access(issued) if issued is not None else {}
-    return {"changed": True, "file": str(file), "access": report}
+            if not is_over:
+                issuing.check(client, **limits)
+            return result
+        content = ""
+        if not is_over:
+            content, result["access"] = issue(module, client, valid, limits)
+        # Once the file is replaced, a second run could not tell what is left to revoke.
+        for access in revoked:
+            client.revoke_access(access)
+        if content:
+            issuing.write_text(file, content)
+    return result
 
 
-def credential_in_file(module: WarrenModule, accesses: Iterable[Access]) -> Access | None:
+def issue(
+    module: WarrenModule, client: Client, valid: timedelta, limits: dict[str, Any]
+) -> tuple[str, dict[str, Any]]:
+    """Issues a credential, and returns the content of its file and its report."""
+    if module.params["token"]:
+        token = client.create_token(module.params["name"], valid=valid, **limits)
+        return token.text + "\n", credential_reports.access(token.access)
+    context = issuing.issue(client, module.params["name"], valid=valid, **limits)
+    found = [each for each in client.list_accesses() if each.id == issuing.id_of(context)]
+    return contexts.to_text(context), credential_reports.access(found[0]) if found else {}
+
+
+def id_in(file: Path) -> str:
+    """Returns the ID of the token or the context in the file, or "" if it holds neither."""
+    with suppress(OSError, ValueError, WarrenError):
+        return access_tokens.parse(file.read_text()).id
+    with suppress(ValueError, WarrenError):
+        return issuing.id_of(contexts.read(file))
+    return ""
+
+
+def credential_in_file(module: WarrenModule, stored: Iterable[Access]) -> Access | None:
     """Returns the credential in the file, or None if there is none or it is due for renewal."""
     file = Path(module.params["file"])
     if module.params["token"]:
-        return access_tokens.access_in(file, accesses, datetime.now(UTC))
-    return issuing.access_in(file, accesses)
+        return access_tokens.access_in(file, stored, datetime.now(UTC))
+    return issuing.access_in(file, stored)
 
 
 def absent(module: WarrenModule) -> dict[str, Any]:

@@ -38,6 +38,8 @@ FIELDS_SINCE: Mapping[tuple[str, str], int] = {
     ("RestartServiceRequest", "exited_only"): 7,
     ("ReleaseVolumeRequest", "copy"): 7,
     ("DeleteNodeRequest", "followed_by"): 7,
+    ("CreateTokenRequest", "not_after"): 7,
+    ("IssueOperatorCertificateRequest", "not_after"): 7,
 }
 """The version of each field that was added to a request, unless a leader may ignore it."""
 

@@ -6545,6 +6545,7 @@ class Access(_message.Message):
     REVOKED_FIELD_NUMBER: _builtins.int
     TOKEN_HASH_FIELD_NUMBER: _builtins.int
     CONTROLS_FIELD_NUMBER: _builtins.int
+    NOT_AFTER_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     name: _builtins.str
     role: Global___AccessRole.ValueType
@@ -6559,6 +6560,8 @@ class Access(_message.Message):
     def expires_at(self) -> _timestamp_pb2.Timestamp: ...
     @_builtins.property
     def controls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def not_after(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
         self,
         *,
@@ -6572,12 +6575,15 @@ class Access(_message.Message):
         revoked: _builtins.bool = ...,
         token_hash: _builtins.str = ...,
         controls: _abc.Iterable[_builtins.str] | None = ...,
+        not_after: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "issued_at", b"issued_at", "valid", b"valid"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_not_after", b"_not_after", "expires_at", b"expires_at", "issued_at", b"issued_at", "not_after", b"not_after", "valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "expires_at", b"expires_at", "id", b"id", "issued_at", b"issued_at", "issued_by", b"issued_by", "name", b"name", "revoked", b"revoked", "role", b"role", "token_hash", b"token_hash", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_not_after", b"_not_after", "controls", b"controls", "expires_at", b"expires_at", "id", b"id", "issued_at", b"issued_at", "issued_by", b"issued_by", "name", b"name", "not_after", b"not_after", "revoked", b"revoked", "role", b"role", "token_hash", b"token_hash", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__not_after: _TypeAlias = _typing.Literal["not_after"]  # noqa: Y015
+    _WhichOneofArgType__not_after: _TypeAlias = _typing.Literal["_not_after", b"_not_after"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__not_after) -> _WhichOneofReturnType__not_after | None: ...
 
 Global___Access: _TypeAlias = Access  # noqa: Y015
 
@@ -19593,6 +19599,7 @@ class IssueOperatorCertificateRequest(_message.Message):
     ROLE_FIELD_NUMBER: _builtins.int
     VALID_FIELD_NUMBER: _builtins.int
     CONTROLS_FIELD_NUMBER: _builtins.int
+    NOT_AFTER_FIELD_NUMBER: _builtins.int
     csr: _builtins.str
     name: _builtins.str
     role: Global___AccessRole.ValueType
@@ -19600,6 +19607,10 @@ class IssueOperatorCertificateRequest(_message.Message):
     def valid(self) -> _duration_pb2.Duration: ...
     @_builtins.property
     def controls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def not_after(self) -> _timestamp_pb2.Timestamp:
+        """The final date, which no renewal passes."""
+
     def __init__(
         self,
         *,
@@ -19608,10 +19619,11 @@ class IssueOperatorCertificateRequest(_message.Message):
         role: Global___AccessRole.ValueType = ...,
         valid: _duration_pb2.Duration | None = ...,
         controls: _abc.Iterable[_builtins.str] | None = ...,
+        not_after: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["valid", b"valid"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["not_after", b"not_after", "valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "csr", b"csr", "name", b"name", "role", b"role", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "csr", b"csr", "name", b"name", "not_after", b"not_after", "role", b"role", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19652,20 +19664,23 @@ Global___IssueOperatorCertificateResponse: _TypeAlias = IssueOperatorCertificate
 
 @_typing.final
 class CreateTokenRequest(_message.Message):
-    """Renews the caller's own credential. The response is that of IssueOperatorCertificate."""
-
     DESCRIPTOR: _descriptor.Descriptor
 
     NAME_FIELD_NUMBER: _builtins.int
     ROLE_FIELD_NUMBER: _builtins.int
     VALID_FIELD_NUMBER: _builtins.int
     CONTROLS_FIELD_NUMBER: _builtins.int
+    NOT_AFTER_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     role: Global___AccessRole.ValueType
     @_builtins.property
     def valid(self) -> _duration_pb2.Duration: ...
     @_builtins.property
     def controls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def not_after(self) -> _timestamp_pb2.Timestamp:
+        """The token expires by then, whatever `valid` is."""
+
     def __init__(
         self,
         *,
@@ -19673,10 +19688,11 @@ class CreateTokenRequest(_message.Message):
         role: Global___AccessRole.ValueType = ...,
         valid: _duration_pb2.Duration | None = ...,
         controls: _abc.Iterable[_builtins.str] | None = ...,
+        not_after: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["valid", b"valid"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["not_after", b"not_after", "valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "name", b"name", "role", b"role", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "name", b"name", "not_after", b"not_after", "role", b"role", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19745,6 +19761,8 @@ Global___SignIn: _TypeAlias = SignIn  # noqa: Y015
 
 @_typing.final
 class RenewAccessRequest(_message.Message):
+    """Renews the caller's own credential. The response is that of IssueOperatorCertificate."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     CSR_FIELD_NUMBER: _builtins.int

@@ -50,14 +50,15 @@ def new(*, key: Secret, call: str) -> ParsedAccessToken:
 def access_in(file: Path, accesses: Iterable[Access], now: datetime) -> Access | None:
     """Returns the credential of the token in `file`, if at least a third of its lifetime remains.
 
-    Returns None otherwise, so that the caller can replace it: tokens do not renew automatically.
+    Returns None otherwise, so that the caller can replace it: tokens do not renew automatically. A
+    token that lasts until its final date needs no replacement.
     """
     try:
         token = parse(file.read_text())
     except (OSError, ValueError, Unauthenticated):
         return None
     found = next((each for each in accesses if each.token_hash == token.secret_hash), None)
-    if found is None or found.expires_at - now < found.valid / 3:
+    if found is None or (found.expires_at - now < found.valid / 3 and not found.is_final):
         return None
     return found
 

@@ -7,10 +7,12 @@ yet, so `predict` derives the same facts from the backup and from the files on t
 import shlex
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
+from datetime import UTC, datetime
 
 from warren.client import Client
 from warren.core.images import views as image_views
 from warren.core.volumes import volume_data
+from warren.model import units
 from warren.model.accesses import Access
 from warren.model.pushed_images import PushedImageView
 from warren.model.views import VolumeView
@@ -165,14 +167,14 @@ def _image_step(view: PushedImageView, commands: Commands) -> dict[str, str]:
 
 
 def _access_step(access: Access, commands: Commands) -> dict[str, str]:
-    role = ("--role", access.role.value)
-    controls = [word for kind in access.controls for word in ("--controls", kind)]
+    limits = ["--role", access.role.value]
+    limits += [word for kind in access.controls for word in ("--controls", kind)]
+    if access.not_after is not None:
+        limits += ["--until", units.format_time(access.not_after)]
     if access.token_hash:
-        command = commands.warren("token", "create", access.name, *role, *controls)
+        command = commands.warren("token", "create", access.name, *limits)
     else:
-        command = commands.warren(
-            "access", "issue", access.name, *role, *controls, "--file", "FILE"
-        )
+        command = commands.warren("access", "issue", access.name, *limits, "--file", "FILE")
     return {"missing": f"the credential of {access.name}, because the CA is new", "run": command}
 
 
@@ -214,5 +216,10 @@ def _active_peerings(backup: ClusterState) -> tuple[str, ...]:
 def _lost_accesses(backup: ClusterState) -> tuple[Access, ...]:
     if backup.cluster is None or backup.cluster.ca_key:
         return ()
-    by_name = {each.name: each for each in backup.accesses.values() if not each.revoked}
+    now = datetime.now(UTC)
+    by_name = {
+        each.name: each
+        for each in backup.accesses.values()
+        if not each.revoked and (each.not_after is None or now < each.not_after)
+    }
     return tuple(each for _, each in sorted(by_name.items()))

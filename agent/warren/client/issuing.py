@@ -9,6 +9,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from warren.api import request_versions, warren_pb2
 from warren.client import contexts, renewal
 from warren.client.contexts import Context
 from warren.model.accesses import Access, AccessRole
@@ -19,7 +20,13 @@ if TYPE_CHECKING:
 
 
 def issue(
-    client: "Client", user: str, *, role: AccessRole, valid: timedelta, controls: Sequence[str] = ()
+    client: "Client",
+    user: str,
+    *,
+    role: AccessRole,
+    valid: timedelta,
+    controls: Sequence[str] = (),
+    not_after: datetime | None = None,
 ) -> Context:
     """Issues a new credential for a user and returns it as a context."""
     from warren.pki import certificates
@@ -27,7 +34,7 @@ def issue(
     key = certificates.new_key()
     request = certificates.signing_request(key, user)
     issued = client.issue_operator_certificate(
-        request, user, role=role, valid=valid, controls=controls
+        request, user, role=role, valid=valid, controls=controls, not_after=not_after
     )
     return renewal.certified(
         cluster=issued.cluster,
@@ -36,6 +43,16 @@ def issue(
         client_cert=issued.certificate,
         client_key=key,
     )
+
+
+def check(
+    client: "Client", *, role: AccessRole, controls: Sequence[str], not_after: datetime | None
+) -> None:
+    """Raises FailedPrecondition if the managers are too old to issue such a credential."""
+    request = warren_pb2.IssueOperatorCertificateRequest(
+        role=f"ACCESS_ROLE_{role.name}", controls=controls, not_after=not_after
+    )
+    request_versions.fit(request, request_versions.supported_by(client.get_cluster()))
 
 
 def write(file: Path, context: Context) -> None:
@@ -57,9 +74,18 @@ def access_in(file: Path, accesses: Iterable[Access]) -> Access | None:
         context = contexts.read(file)
     except WarrenError:
         return None
-    if not context.renew_at or datetime.now(UTC) >= datetime.fromisoformat(context.renew_at):
+    if not context.renew_at:
         return None
     from warren.pki import certificates
 
-    wanted = certificates.subject_of(context.client_cert).access
-    return next((access for access in accesses if access.id == wanted), None)
+    found = next((access for access in accesses if access.id == id_of(context)), None)
+    if found is None or found.not_after == certificates.valid_until(context.client_cert):
+        return found
+    return found if datetime.now(UTC) < datetime.fromisoformat(context.renew_at) else None
+
+
+def id_of(context: Context) -> str:
+    """Returns the ID of a context's credential, or "" for a certificate that has none."""
+    from warren.pki import certificates
+
+    return certificates.subject_of(context.client_cert).access

@@ -2,10 +2,11 @@
 
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from enum import Enum
 from typing import Annotated
 
+from warren.model import units
 from warren.model.constraints import DNS_LABEL, Pattern
 from warren.model.errors import InvalidInput
 from warren.model.services import Secret
@@ -16,6 +17,7 @@ USER_NAME = Pattern(
 )
 CONTROLS_MAX = 100
 """The maximum number of kinds that one credential controls."""
+LIFETIME_MIN, LIFETIME_MAX = timedelta(minutes=10), timedelta(days=3650)
 EXPIRED_RETENTION = timedelta(days=7)
 """The longest time for which an expired credential is still stored and listed."""
 DEPLOYER_VERSION = 6
@@ -63,13 +65,40 @@ class Access:
     """
     controls: tuple[str, ...] = ()
     """The custom resource kinds whose status it may write, and whose removals it may finish."""
+    not_after: datetime | None = None
+    """The final date, which no renewal passes."""
+
+    @property
+    def lifetime(self) -> timedelta:
+        """The lifetime of the first certificate, or of the token."""
+        return self.expiry_from(self.issued_at) - self.issued_at
+
+    @property
+    def is_final(self) -> bool:
+        """True if it expires at its final date, so that a renewal would gain nothing."""
+        return self.expires_at == self.not_after
+
+    def expiry_from(self, now: datetime) -> datetime:
+        """Returns the expiry of a certificate or a token that is issued at `now`."""
+        return min(now + self.valid, self.not_after or now + self.valid)
+
+    def exceeds(
+        self, role: AccessRole, controls: Iterable[str], not_after: datetime | None
+    ) -> bool:
+        """Returns whether it allows anything that a credential with these limits does not."""
+        is_viewer_of_deployer = (self.role, role) == (AccessRole.VIEWER, AccessRole.DEPLOYER)
+        return (
+            not (role in (self.role, AccessRole.OPERATOR) or is_viewer_of_deployer)
+            or not set(self.controls) <= set(controls)
+            or (not_after is not None and (self.not_after is None or not_after < self.not_after))
+        )
 
     @property
     def kept_until(self) -> datetime:
         """The time at which it is deleted. Short-lived credentials must not pile up."""
         if self.revoked:
             return self.expires_at
-        return self.expires_at + min(self.valid, EXPIRED_RETENTION)
+        return self.expires_at + min(self.lifetime, EXPIRED_RETENTION)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,6 +136,24 @@ def controlled_kinds(kinds: Iterable[str], role: AccessRole) -> tuple[str, ...]:
         message = f"requires the role deployer or operator, but the role is {role.value}"
         raise InvalidInput(message, path="controls")
     return found
+
+
+def check_validity(valid: timedelta, not_after: datetime | None, now: datetime) -> None:
+    """Raises InvalidInput unless a credential can be issued with this lifetime and final date."""
+    if not LIFETIME_MIN <= valid <= LIFETIME_MAX:
+        raise InvalidInput("must be at least 10 minutes and at most 10 years", path="valid")
+    if not_after is not None and not_after <= now:
+        raise InvalidInput(f"{units.format_time(not_after)} has already passed", path="not_after")
+
+
+def parse_final_date(text: str) -> datetime:
+    """Parses a date or a time, which is in UTC unless it has an offset. Raises InvalidInput."""
+    try:
+        moment = datetime.fromisoformat(text).replace(microsecond=0)
+        return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).astimezone(UTC)
+    except (ValueError, OverflowError):
+        message = f"{text!r} is not a date such as 2027-03-01 or 2027-03-01T18:00+01:00"
+        raise InvalidInput(message, path="not_after") from None
 
 
 def without_replaced(accesses: Collection[Access], now: datetime) -> list[Access]:

@@ -130,7 +130,7 @@ def sign_operator(authority: ClusterCa, request: str, *, name: str, now: datetim
 def sign_user(ca: ClusterCa, request: str, access: Access, now: datetime) -> str:
     """Issues a user's certificate, which is valid for client authentication only."""
     subject = _name(access.name, ca.cluster_id, (access.role.value,), access.id)
-    return _sign(ca, request, subject, now, access.valid)
+    return _sign(ca, request, subject, now, access.expiry_from(now) - now)
 
 
 def sign_peer(ca: ClusterCa, request: str, *, name: str, access_id: str, now: datetime) -> str:

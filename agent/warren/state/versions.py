@@ -130,6 +130,7 @@ _ROUTE_FIELDS_V6 = (
 )
 FIELDS_SINCE: dict[tuple[type, str], int] = {
     (Access, "controls"): 6,
+    (Access, "not_after"): 7,
     (ServiceSpec, "update"): 2,
     (UpdatePolicy, "pin"): 3,
     (Pin, "headers"): 5,

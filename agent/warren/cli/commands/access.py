@@ -2,14 +2,14 @@
 
 import argparse
 from collections.abc import Sequence
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from difflib import get_close_matches
 from pathlib import Path
 
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
-from warren.model.accesses import USER_NAME, Access, AccessRole, is_revoked
+from warren.model.accesses import USER_NAME, Access, AccessRole, is_revoked, parse_final_date
 from warren.model.errors import InvalidInput, NotFound
 
 
@@ -26,7 +26,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--role", choices=roles, default=roles[0], help="role of the user (default: operator)"
     )
-    add_controls_option(parser)
+    add_limit_options(parser)
     parser.add_argument(
         "--valid",
         type=common.duration,
@@ -52,8 +52,15 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     common.add_dry_run_option(parser)
 
 
-def add_controls_option(parser: argparse.ArgumentParser) -> None:
-    """Adds `--controls`, which certificates and tokens share."""
+def add_limit_options(parser: argparse.ArgumentParser) -> None:
+    """Adds `--until` and `--controls`, which certificates and tokens share."""
+    parser.add_argument(
+        "--until",
+        type=_final_date,
+        metavar="DATE",
+        help="end the access at this time, even if it is renewed; such as 2027-03-01 (00:00 UTC) "
+        "or 2027-03-01T18:00+01:00",
+    )
     parser.add_argument(
         "--controls",
         action="extend",
@@ -63,6 +70,19 @@ def add_controls_option(parser: argparse.ArgumentParser) -> None:
         help="allow writing the status of this kind of custom resource, as its controller does "
         "(repeatable)",
     )
+
+
+def _final_date(text: str) -> datetime:
+    try:
+        return parse_final_date(text)
+    except InvalidInput as error:
+        raise argparse.ArgumentTypeError(error.message) from None
+
+
+def expiry_text(access: Access) -> str:
+    """Returns the text of the EXPIRES column."""
+    is_expired = access.expires_at <= datetime.now(UTC)
+    return access.expires_at.isoformat(" ", "minutes") + (" (expired)" if is_expired else "")
 
 
 def role_text(access: Access) -> str:
@@ -84,11 +104,12 @@ def ls(options: Options) -> int:
             "revoked" if each.revoked else role_text(each),
             each.issued_at.isoformat(" ", "minutes"),
             each.issued_by,
-            each.expires_at.isoformat(" ", "minutes"),
+            expiry_text(each),
+            each.not_after.isoformat(" ", "minutes") if each.not_after else "",
         )
         for each in found
     ]
-    headers = ("USER", "ID", "ROLE", "ISSUED", "ISSUER", "EXPIRES")
+    headers = ("USER", "ID", "ROLE", "ISSUED", "ISSUER", "EXPIRES", "UNTIL")
     return listing.show(options, [credential_reports.access(each) for each in found], headers, rows)
 
 
@@ -104,7 +125,12 @@ def issue(options: Options) -> int:
     with common.client(options) as client:
         role = AccessRole(options.role)
         context = issuing.issue(
-            client, options.user, role=role, valid=options.valid, controls=options.controls
+            client,
+            options.user,
+            role=role,
+            valid=options.valid,
+            controls=options.controls,
+            not_after=options.until,
         )
     if file is not None:
         issuing.write(file, context)
@@ -114,7 +140,7 @@ def issue(options: Options) -> int:
 
 
 def revoke(options: Options) -> int:
-    """Revokes credentials, with effect from the next call."""
+    """Revokes credentials, which also ends their open calls."""
     with common.client(options) as client, common.results(options) as report:
         _check_revocable(options.access, client.list_accesses(), unlisted=options.unlisted)
         for access in dict.fromkeys(options.access):

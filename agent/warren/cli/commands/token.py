@@ -24,7 +24,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--role", choices=roles, default="viewer", help="role of the token (default: viewer)"
     )
-    access.add_controls_option(parser)
+    access.add_limit_options(parser)
     parser.add_argument(
         "--ttl",
         type=common.duration,
@@ -48,7 +48,11 @@ def create(options: Options) -> int:
     role = AccessRole(options.role)
     with common.client(options) as client:
         created = client.create_token(
-            options.name, role=role, valid=options.ttl, controls=options.controls
+            options.name,
+            role=role,
+            valid=options.ttl,
+            controls=options.controls,
+            not_after=options.until,
         )
     if options.output != "table":
         return common.show_data(
@@ -70,7 +74,7 @@ def ls(options: Options) -> int:
             each.name,
             access.role_text(each),
             each.issued_by,
-            each.expires_at.isoformat(" ", "minutes"),
+            access.expiry_text(each),
         )
         for each in found
     ]
@@ -79,7 +83,7 @@ def ls(options: Options) -> int:
 
 
 def revoke(options: Options) -> int:
-    """Revokes tokens, with effect from the next request."""
+    """Revokes tokens, which also ends their open requests."""
     with common.client(options) as client:
         tokens = {each.id for each in client.list_accesses() if each.token_hash}
         return resources.remove_listed(

@@ -2,7 +2,7 @@
 
 from abc import abstractmethod
 from collections.abc import Sequence
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from warren.client import answers
 from warren.client.calls.rpc import RpcCalls
@@ -24,10 +24,12 @@ class AccessCalls(RpcCalls):
         role: AccessRole = AccessRole.OPERATOR,
         valid: timedelta | None = None,
         controls: Sequence[str] = (),
+        not_after: datetime | None = None,
     ) -> answers.OperatorCertificate:
         """Issues a user certificate for `csr` (PKCS#10, PEM). `valid` defaults to one year.
 
-        `controls` lists the custom resource kinds whose controller the user is.
+        `controls` lists the custom resource kinds whose controller the user is. No renewal passes
+        `not_after`.
         """
         return self._rpc(
             "IssueOperatorCertificate",
@@ -37,6 +39,7 @@ class AccessCalls(RpcCalls):
             role=f"ACCESS_ROLE_{role.name}",
             valid=valid,
             controls=controls,
+            not_after=not_after,
         )
 
     def renew_access(self, csr: str) -> answers.OperatorCertificate:
@@ -56,7 +59,13 @@ class AccessCalls(RpcCalls):
         )
 
     def create_token(
-        self, name: str, *, role: AccessRole, valid: timedelta, controls: Sequence[str] = ()
+        self,
+        name: str,
+        *,
+        role: AccessRole,
+        valid: timedelta,
+        controls: Sequence[str] = (),
+        not_after: datetime | None = None,
     ) -> AccessToken:
         """Creates a token that the REST API accepts instead of a certificate.
 
@@ -69,6 +78,7 @@ class AccessCalls(RpcCalls):
             role=f"ACCESS_ROLE_{role.name}",
             valid=valid,
             controls=controls,
+            not_after=not_after,
         )
 
     def create_sign_in(self) -> SignIn:
@@ -80,7 +90,5 @@ class AccessCalls(RpcCalls):
         return self._rpc_list("ListAccesses", Access)
 
     def revoke_access(self, access: str) -> answers.AccessRevoked:
-        """Revokes one credential by ID, or all of a user's by name, effective from the next
-        call.
-        """
+        """Revokes one credential by ID, or all of a user's by name, and ends their open calls."""
         return self._rpc("RevokeAccess", answers.AccessRevoked, access=access)

@@ -101,10 +101,10 @@ def _locked(manager: Subject) -> Problem:
 
 
 def _credential(access: Access, now: datetime) -> Iterator[Problem]:
-    if access.revoked or access.valid < CREDENTIAL_LIFETIME_MIN:
+    if access.revoked or access.lifetime < CREDENTIAL_LIFETIME_MIN:
         return
     remaining = access.expires_at - now
-    if now < access.kept_until and remaining < min(CERTIFICATE_WARNING, access.valid / 4):
+    if now < access.kept_until and remaining < min(CERTIFICATE_WARNING, access.lifetime / 4):
         form = "token" if access.token_hash else "certificate"
         message = f"the {form} {expiry(access.expires_at, now)}; replace or revoke it"
         yield Subject(Kind.CREDENTIAL, access.name).warning(message)

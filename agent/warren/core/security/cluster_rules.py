@@ -123,10 +123,10 @@ def _access(access: Access, now: datetime) -> Iterator[Finding]:
         else f"warren access issue {access.name} --role {role} --valid 90d --file FILE"
     )
     fix = f"Run `{issue}` if it is still needed, and then `warren access revoke {access.id}`."
-    if access.valid > _YEAR:
+    if access.lifetime > _YEAR:
         yield Finding("MGR-05", subject, message, fix, role)
     # A context in use renews itself when a third remains, and short lifetimes are deliberate.
-    if left < _WEEK < access.valid / 3:
+    if left < _WEEK < access.valid / 3 and not access.is_final:
         yield Finding("MGR-06", subject, message, fix, role)
 
 

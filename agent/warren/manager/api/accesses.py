@@ -5,9 +5,10 @@ certificate names its credential and is useless without it. The leader signs wit
 never leaves the managers.
 """
 
+import asyncio
 import logging
 from dataclasses import replace
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from warren.api import convert, warren_pb2
@@ -16,13 +17,14 @@ from warren.bootstrap import access_tokens
 from warren.manager.api import writes
 from warren.manager.api.certificates import user_ca
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
-from warren.manager.authorization import ApiCaller, peering_of
+from warren.manager.authorization import ApiCaller, peering_of, require_unexpired
 from warren.manager.context import ManagerContext, cluster_of
 from warren.model.accesses import (
     USER_NAME,
     Access,
     AccessRole,
     AccessToken,
+    check_validity,
     controlled_kinds,
     id_before,
 )
@@ -35,7 +37,6 @@ from warren.state.commands import Batch, Command, PutAccess, RemoveAccess
 logger = logging.getLogger(__name__)
 
 TOKEN_LIFETIME = timedelta(days=30)
-LIFETIME_MIN, LIFETIME_MAX = timedelta(minutes=10), timedelta(days=3650)
 
 
 class AccessesApi:
@@ -43,46 +44,25 @@ class AccessesApi:
 
     def __init__(self, context: ManagerContext) -> None:
         self._context = context
+        self._changing = asyncio.Lock()
+        """Held during a renewal or a revocation, since the first could undo the second."""
 
     async def issue_operator_certificate(
         self, request: warren_pb2.IssueOperatorCertificateRequest, caller: ApiCaller
     ) -> warren_pb2.IssueOperatorCertificateResponse:
-        if error := USER_NAME.check(request.name):
-            raise InvalidInput(error, path="name")
-        valid, now = _lifetime(request), self._context.now()
-        access = Access(
-            id=caller.mark or self._context.new_call()[:8],
-            name=request.name,
-            role=_role(request),
-            issued_at=now,
-            issued_by=caller.name,
-            valid=valid,
-            expires_at=now + valid,
-            controls=controlled_kinds(request.controls, _role(request)),
-        )
+        access_id = caller.mark or self._context.new_call()[:8]
+        access = self._requested(request, caller, request.name, OPERATOR_LIFETIME)
+        access = replace(access, id=access_id)
         return await self._issue_certificate(request.csr, access, caller)
 
     async def create_token(
         self, request: warren_pb2.CreateTokenRequest, caller: ApiCaller
     ) -> warren_pb2.AccessToken:
         """Creates an API token. A retry returns the same token, although its text is not stored."""
-        name = request.name or caller.name
-        if error := USER_NAME.check(name):
-            raise InvalidInput(error, path="name")
-        valid, now = _lifetime(request, TOKEN_LIFETIME), self._context.now()
+        access = self._requested(request, caller, request.name or caller.name, TOKEN_LIFETIME)
         key = cluster_of(await self._context.store.barrier()).ca_key
         token = access_tokens.new(key=key, call=caller.key() or self._context.new_call())
-        access = Access(
-            id=token.id,
-            name=name,
-            role=_role(request),
-            issued_at=now,
-            issued_by=caller.name,
-            valid=valid,
-            expires_at=now + valid,
-            token_hash=token.secret_hash,
-            controls=controlled_kinds(request.controls, _role(request)),
-        )
+        access = replace(access, id=token.id, token_hash=token.secret_hash)
         await writes.commit(self._context, caller, PutAccess(access=access))
         stored = self._context.store.state.accesses.get(token.id)
         if stored is None:
@@ -96,16 +76,16 @@ class AccessesApi:
     async def renew_access(
         self, request: warren_pb2.RenewAccessRequest, caller: ApiCaller
     ) -> warren_pb2.IssueOperatorCertificateResponse:
-        state = await self._context.store.barrier()
         if PEER in caller.roles:
-            return self._renew_peer(state, request.csr, caller)
-        access = state.accesses.get(caller.access)
-        if access is None:
-            raise FailedPrecondition(f"the certificate of {caller.name} cannot be renewed")
-        now = self._context.now()
-        return await self._issue_certificate(
-            request.csr, replace(access, expires_at=now + access.valid), caller
-        )
+            return self._renew_peer(await self._context.store.barrier(), request.csr, caller)
+        async with self._changing:
+            await self._context.store.settle()
+            access, now = self._context.store.state.accesses.get(caller.access), self._context.now()
+            if access is None:
+                raise FailedPrecondition(f"the certificate of {caller.name} cannot be renewed")
+            require_unexpired(access.name, access.expires_at, now)
+            renewed = replace(access, expires_at=access.expiry_from(now))
+            return await self._issue_certificate(request.csr, renewed, caller)
 
     async def list_accesses(
         self, request: warren_pb2.ListAccessesRequest, caller: ApiCaller
@@ -133,7 +113,31 @@ class AccessesApi:
                 summary=f"credential {request.access} revoked",
             )
 
-        return await execute_write(self._context, options, decide)
+        async with self._changing:
+            return await execute_write(self._context, options, decide)
+
+    def _requested(self, request: Any, caller: ApiCaller, name: str, valid: timedelta) -> Access:
+        """Returns the credential that a request asks for, without an ID. `valid` is the default."""
+        if error := USER_NAME.check(name):
+            raise InvalidInput(error, path="name")
+        now, not_after = self._context.now(), None
+        if request.HasField("valid"):
+            valid = request.valid.ToTimedelta()
+        if request.HasField("not_after"):  # A certificate has no fractions of a second.
+            not_after = request.not_after.ToDatetime(tzinfo=UTC).replace(microsecond=0)
+        check_validity(valid, not_after, now)
+        access = Access(
+            id="",
+            name=name,
+            role=_role(request),
+            issued_at=now,
+            issued_by=caller.name,
+            valid=valid,
+            expires_at=now,
+            controls=controlled_kinds(request.controls, _role(request)),
+            not_after=not_after,
+        )
+        return replace(access, expires_at=access.expiry_from(now))
 
     def _renew_peer(
         self, state: ClusterState, csr: str, caller: ApiCaller
@@ -155,9 +159,10 @@ class AccessesApi:
         # Sign first, so that an invalid signing request does not leave a credential behind.
         certificate = certificates.sign_user(authority, csr, access, now)
         try:
-            await writes.commit(self._context, caller, PutAccess(access=access))
+            if self._context.store.state.accesses.get(access.id) != access:
+                await writes.commit(self._context, caller, PutAccess(access=access))
         except FailedPrecondition:
-            if access.role is not AccessRole.OPERATOR or access.controls:
+            if access.role is not AccessRole.OPERATOR or access.controls or access.not_after:
                 raise
             # Some managers predate stored credentials, so issue the certificate as they would.
             certificate = certificates.sign_operator(authority, csr, name=access.name, now=now)
@@ -204,12 +209,3 @@ def revocation_commands(
 
 def _role(request: Any) -> AccessRole:
     return AccessRole[warren_pb2.AccessRole.Name(request.role).removeprefix("ACCESS_ROLE_")]
-
-
-def _lifetime(request: Any, default: timedelta = OPERATOR_LIFETIME) -> timedelta:
-    if not request.HasField("valid"):
-        return default
-    valid: timedelta = request.valid.ToTimedelta()
-    if not LIFETIME_MIN <= valid <= LIFETIME_MAX:
-        raise InvalidInput("must be at least 10 minutes and at most 10 years", path="valid")
-    return valid

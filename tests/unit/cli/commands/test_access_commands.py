@@ -1,5 +1,7 @@
 """Tests `warren access` against an in-memory manager."""
 
+import json
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -79,3 +81,15 @@ def test_a_dry_run_of_a_repeated_revocation_fails_like_the_real_one(warren: Run,
 
     assert (dry.code, dry.out, dry.err) == (real.code, real.out, real.err)
     assert dry.err == "warren: credential vera not found\n"
+
+
+def test_a_final_date_is_listed_and_limits_a_token(warren: Run) -> None:
+    warren("access", "issue", "ben", "--until", "2999-01-01T02:00+02:00")
+    tomorrow = (datetime.now(UTC) + timedelta(days=1)).date()
+    warren("token", "create", "ci", "--until", str(tomorrow))
+
+    ben, ci = json.loads(warren("access", "ls", "-o", "json").out)
+    assert ben["not_after"] == "2999-01-01T00:00:00.000Z"
+    assert ci["expires_at"] == f"{tomorrow}T00:00:00.000Z"
+    assert warren("access", "ls").out.splitlines()[1].endswith("2999-01-01 00:00+00:00")
+    assert warren("access", "issue", "ben", "--until", "soon").code == 2

@@ -1,16 +1,20 @@
 """Tests issuing, renewing, listing and revoking credentials, also with older managers."""
 
+import asyncio
 from collections.abc import AsyncIterator
+from contextlib import suppress
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 import pytest
 from warren.api import convert, warren_pb2
 from warren.manager.api.accesses import AccessesApi
 from warren.manager.authorization import ROOT, ApiCaller
 from warren.model.accesses import Access, AccessRole
-from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
+from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, Unauthenticated
 from warren.pki import certificates
+from warren.state.cluster import ClusterState
+from warren.store.store import Store
 from warren.testing.builders import NOON, an_access
 
 from tests.unit.manager.manager_kit import M1, Kit, a_cluster_state, a_kit
@@ -125,3 +129,71 @@ async def test_credentials_are_revoked_by_id_or_by_user_name(kit: Kit) -> None:
     assert [(access.id, access.revoked) for access in left] == [("name:ben", True)]
     with pytest.raises(NotFound, match="credential name:carl not found"):
         await revoke(kit, "name:carl")
+
+
+async def renew(kit: Kit, access: str) -> warren_pb2.IssueOperatorCertificateResponse:
+    holder = ApiCaller(name="anna", roles=frozenset({"operator"}), access=access)
+    request = warren_pb2.RenewAccessRequest(csr=CSR)
+    return await AccessesApi(kit.context).renew_access(request, holder)
+
+
+@pytest.mark.parametrize("head_start", range(8))
+async def test_a_renewal_does_not_undo_a_concurrent_revocation(
+    kit: Kit, monkeypatch: pytest.MonkeyPatch, head_start: int
+) -> None:
+    api, access, barrier = AccessesApi(kit.context), (await issue(kit)).access, Store.barrier
+    holder = ApiCaller(name="anna", roles=frozenset({"operator"}), access=access)
+
+    async def yielding_barrier(self: Store) -> ClusterState:
+        await asyncio.sleep(0)
+        return await barrier(self)
+
+    monkeypatch.setattr(Store, "barrier", yielding_barrier)
+    kit.clock.advance(DAY)
+    renewal = asyncio.create_task(api.renew_access(warren_pb2.RenewAccessRequest(csr=CSR), holder))
+    for _ in range(head_start):
+        await asyncio.sleep(0)
+
+    await api.revoke_access(warren_pb2.RevokeAccessRequest(access=access), ROOT)
+
+    with suppress(FailedPrecondition):
+        await renewal
+    assert access not in kit.state.accesses
+
+
+async def issue_until(kit: Kit, end: datetime) -> warren_pb2.IssueOperatorCertificateResponse:
+    request = warren_pb2.IssueOperatorCertificateRequest(
+        csr=CSR, name="anna", valid=30 * DAY, not_after=end
+    )
+    return await AccessesApi(kit.context).issue_operator_certificate(request, BOSS)
+
+
+async def test_no_renewal_passes_the_final_date(kit: Kit) -> None:
+    end = NOON + 55 * DAY
+    access, expiries = (await issue_until(kit, end)).access, []
+
+    for days in (20, 20, 14):
+        kit.clock.advance(days * DAY)
+        certificate = (await renew(kit, access)).certificate
+        expiries.append(certificates.valid_until(certificate))
+        assert kit.state.accesses[access].expires_at == expiries[-1]
+    kit.clock.advance(DAY)
+
+    assert expiries == [NOON + 50 * DAY, end, end]
+    with pytest.raises(Unauthenticated, match="the credential of anna expired"):
+        await renew(kit, access)
+
+
+async def test_the_final_date_must_be_in_the_future(kit: Kit) -> None:
+    with pytest.raises(InvalidInput, match=r"^not_after: 2026-06-01T12:00.* has already passed"):
+        await issue_until(kit, NOON)
+
+
+@pytest.mark.parametrize("version", [4, 5, 6])
+async def test_a_final_date_is_refused_while_a_manager_would_ignore_it(
+    kit: Kit, version: int
+) -> None:
+    kit.log.known_version = version
+
+    with pytest.raises(FailedPrecondition, match="not all managers"):
+        await issue_until(kit, NOON + DAY)

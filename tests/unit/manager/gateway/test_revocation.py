@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from warren.api import warren_pb2
@@ -69,6 +70,14 @@ async def test_the_browser_is_signed_out_and_cannot_sign_in(site: Site, end: str
     answers = [await site.ask("GET", path, **browser) for path in ("/session", "/events")]
     answers.append(await site.ask("POST", "/session", {"token": token}, authorization=""))
     assert [each.status for each in answers] == [401, 401, 401]
+
+
+async def test_a_token_can_have_a_final_date(site: Site) -> None:
+    end = f"{datetime.now(UTC) + timedelta(days=1):%Y-%m-%dT%H:%M}:00.000Z"
+
+    answer = await site.ask("POST", "/tokens", {"name": "ci", "not_after": end})
+
+    assert (answer.body["access"]["expires_at"], answer.body["access"]["not_after"]) == (end, end)
 
 
 async def test_a_sign_in_link_is_revoked_with_its_user(site: Site) -> None:

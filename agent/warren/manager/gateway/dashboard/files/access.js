@@ -34,7 +34,8 @@ const COLUMNS = [
     ${each.controls && html`<div class="quiet">controls ${each.controls.join(", ")}</div>`}`],
   ["Kind", each => each.kind],
   ["State", stateOf],
-  ["Expiry", each => distance(each.expires_at)],
+  ["Expiry", each => html`${distance(each.expires_at)}
+    ${each.not_after && html`<div class="quiet">final date ${distance(each.not_after)}</div>`}`],
   ["Issued", each => html`<${Time} at=${each.issued_at} />${each.issued_by && ` by ${each.issued_by}`}`],
   ["ID", each => html`<code>${each.id}</code>`],
 ];
