@@ -63,8 +63,9 @@ def _named(state: ClusterState) -> Iterator[str]:
     services = [each.spec for each in state.services.values() if not each.removing]
     for spec in services:
         yield from spec.export_to
-    for file in (*state.secrets.values(), *state.configs.values()):
-        yield from (*file.spec.export_to, file.spec.from_)
+    for files in (state.secrets, state.configs):
+        for file in files.values():
+            yield from (*file.spec.export_to, file.spec.from_)
     for imported in state.imports.values():
         yield from imported.spec.from_
     inline = (route for spec in services for route in spec.routes)
