@@ -50,8 +50,10 @@ def check(
 ) -> None:
     """Raises FailedPrecondition if the managers are too old to issue such a credential."""
     request = warren_pb2.IssueOperatorCertificateRequest(
-        role=f"ACCESS_ROLE_{role.name}", controls=controls, not_after=not_after
+        role=warren_pb2.AccessRole.Value(f"ACCESS_ROLE_{role.name}"), controls=controls
     )
+    if not_after is not None:
+        request.not_after.FromDatetime(not_after)
     request_versions.fit(request, request_versions.supported_by(client.get_cluster()))
 
 

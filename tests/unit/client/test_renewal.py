@@ -1,5 +1,6 @@
 """Tests the automatic renewal of a context's certificate."""
 
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace
@@ -7,13 +8,17 @@ from typing import Any
 
 import pytest
 from warren.api import context_fingerprint
-from warren.client import contexts, renewal
+from warren.client import connect, contexts, issuing, renewal
 from warren.client.answers import OperatorCertificate
 from warren.client.connection import Connection
 from warren.client.contexts import Context
+from warren.manager.context import ManagerContext
+from warren.model.accesses import AccessRole
 from warren.model.errors import Unavailable
 from warren.pki import certificates
 from warren.testing.builders import NOON, an_access
+
+from tests.harness.in_memory.manager import InMemoryManager
 
 AUTHORITY = certificates.create_ca("c1", "warren", NOON)
 KEY = certificates.new_key()
@@ -90,6 +95,38 @@ def test_a_certificate_is_renewed_when_the_cluster_has_another_ca_or_other_manag
     assert renewed == [True, False]
     assert (after.mark, after.endpoints) == (cluster.mark, ("192.0.2.3:7443",))
     assert cluster.connection.credentials.client_cert == after.client_cert != demo.client_cert
+
+
+def test_a_due_context_is_renewed_before_a_stream_opens(
+    manager: InMemoryManager, endpoint: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    endpoints = (manager.listen_tls(),)
+    monkeypatch.setattr(ManagerContext, "client_endpoints", lambda _: endpoints)
+    with connect(endpoints=[endpoint]) as root:
+        issued = issuing.issue(root, "vera", role=AccessRole.VIEWER, valid=DAY)
+    contexts.save("vera", replace(issued, renew_at=NOON.isoformat()))
+
+    with connect(context="vera") as vera:
+        list(vera.events())
+
+        assert manager.calls[-2:] == ["RenewAccess", "Events"]
+
+
+def test_an_expired_certificate_gives_way_to_one_that_another_command_has_renewed(
+    demo: Context,
+) -> None:
+    request, now = certificates.signing_request(KEY, "demo"), datetime.now(UTC)
+    old, new = (
+        certificates.sign_user(AUTHORITY, request, an_access(), at) for at in (now - 31 * DAY, now)
+    )
+    contexts.save("demo", replace(demo, client_cert=old))
+    client = connect(context="demo")
+    contexts.save("demo", replace(demo, client_cert=new))
+
+    renewal.replace_if_expired(client)
+
+    assert client.connection.credentials is not None
+    assert client.connection.credentials.client_cert == new
 
 
 def test_a_failed_renewal_is_left_to_the_next_use(demo: Context) -> None:

@@ -180,6 +180,15 @@ def test_another_role_is_denied() -> None:
     assert str(refused.value) == "Exec requires the role manager or operator, but n1 is worker"
 
 
+def test_a_certificate_without_a_credential_expires_on_an_open_connection() -> None:
+    certificate = certificates.sign_operator(AUTHORITY, CSR, name="anna", now=NOON)
+    anna = authorization.holder_of(certificate)
+
+    assert authorization.authorized(EXEC, anna, a_state(), NOON) == anna
+    with pytest.raises(Unauthenticated, match="the credential of anna expired"):
+        authorization.authorized(EXEC, anna, a_state(), certificates.valid_until(certificate))
+
+
 def test_an_anonymous_caller_is_asked_for_a_certificate() -> None:
     with pytest.raises(Unauthenticated) as refused:
         authorization.require(ApiCaller(), EXEC)
