@@ -12,7 +12,8 @@
 #   warren_context  context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the inventory's
 #                   warren_cluster_name, then the current context)
 #
-# Later jobs in an AWX workflow receive `drift`, the list of differences.
+# Later jobs in an AWX workflow receive `drift`, the list of differences. Like the output, it has the values of
+# variables and similar fields only with warren_show_values.
 - name: Compare the cluster with the manifests
   hosts: localhost
   gather_facts: false

@@ -38,6 +38,9 @@ inventory with such hosts is given with `-i`.
 `warren_context` selects the context to connect with. The default is `WARREN_ENDPOINTS` or
 `WARREN_CONTEXT` from the environment, then the inventory's `warren_cluster_name`, then the current
 context. All playbooks accept it except {without_context}.
+
+`warren_show_values=true` shows the values of variables and similar fields, which diffs and failed
+tasks [otherwise hide](../security/sensitive-values.md#what-plans-hide).
 """
 _ENTRY = re.compile(r"  (\w+(?:, \w+)*)  +(\S.*)")
 _DEFAULT = re.compile(r"(.*) \(default: (.*)\)")

@@ -53,6 +53,16 @@ options:
         number (E(JOB_ID)) and E(AWX_HOST).
     type: str
     version_added: 0.2.0
+  show_values:
+    description:
+      - Whether diffs, drift reports and the result of a failed task show the values of C(env),
+        C(args), C(labels) and other fields that may hold credentials.
+      - The other results of a successful task always have these values. No result has the value
+        of a secret.
+      - If omitted, the variable C(warren_show_values) applies.
+    type: bool
+    default: false
+    version_added: 0.4.0
 requirements:
   - python >= 3.11
   - The C(warren-cluster) Python package, from the C(agent) directory of this collection

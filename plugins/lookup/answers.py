@@ -90,8 +90,10 @@ def read(name: str, value: Any, default: Any) -> Any:
                 return _mapping(value, verbatim=verbatim)
             case _:
                 return value
-    except (KeyError, TypeError, ValueError, yaml.YAMLError):
-        raise AnsibleLookupError(f"{name}: {str(value)!r} is not {_expected(default)}") from None
+    except (AttributeError, LookupError, TypeError, ValueError, yaml.YAMLError):
+        # A manifest or a list of variables may hold credentials.
+        given = "the value" if default in ([], {}) else repr(str(value))
+        raise AnsibleLookupError(f"{name}: {given} is not {_expected(default)}") from None
 
 
 def _number(value: Any) -> int | float:

@@ -189,7 +189,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
     for warning in applied.warnings:
         module.warn(warning)
     diff = objects.diff(
-        f"admission-policy {spec.name}", changed_lines(applied.changes), applied.plan
+        f"admission-policy {spec.name}", changed_lines(applied.changes, module), applied.plan
     )
     return {
         "changed": applied.changed,

@@ -344,7 +344,7 @@ def present(module: WarrenModule) -> dict[str, Any]:
             view = node_readiness.wait_ready(client, name, timeout=timeout, conditions=conditions)
         else:
             view = client.get_node(name)
-    before, after = changed_lines(applied.changes)
+    before, after = changed_lines(applied.changes, module)
     if applied.changed:
         before += "".join(f"volume {each}: on {name}\n" for each in applied.moving_volumes)
         after += "".join(f"volume {each}: on another node\n" for each in applied.moving_volumes)

@@ -731,7 +731,8 @@ def absent(module: WarrenModule) -> dict[str, Any]:
             module.warn(warning)
         if module.params["wait"] and not module.check_mode:
             _wait(module, client, waits.wait_service_gone)
-        before = to_yaml(service_to_dict(view.service.spec)) if deleted.changed else ""
+        spec = module.redacted(service_to_dict(view.service.spec))
+        before = to_yaml(spec) if deleted.changed else ""
         return {
             **empty,
             **(current(client, view) if module.check_mode else {}),

@@ -108,6 +108,8 @@ async def test_a_service_shows_its_objects_and_its_revisions(opened: Tab, site: 
     await expect(column(page, "Containers", "Limits")).to_have_text("256MiB memory")
     await expect(fact(page, "Depends on")).to_have_text("db started")
     await expect(fact(page, "Owner")).to_have_text(HOSTILE)
+    await expect(page.locator(".changes ins")).to_have_text(["+ web:2", "+ (hidden)"])
+    await page.get_by_role("button", name="Show values").click()
     await expect(page.locator(".changes ins")).to_have_text(["+ web:2", f"+ {HOSTILE}"])
     await check(opened, "service")
     await link(page, "Revisions").click()
@@ -122,7 +124,7 @@ async def test_a_canary_shows_its_pinned_header_and_what_changes(opened: Tab, si
     await page.goto(f"{site.base}/services/web/rollout")
 
     await expect(page.locator(".pinned")).to_contain_text("X-Canary: yes")
-    await expect(page.locator(".changes del")).to_have_text(["\u2212 web:1", "\u2212 plain"])
+    await expect(page.locator(".changes del")).to_have_text(["\u2212 web:1", "\u2212 (hidden)"])
     await check(opened, "rollout")
 
 

@@ -29,7 +29,7 @@ def test_an_object_is_planned_kept_and_removed(call: Call, manager: InMemoryMana
 
     planned, defined, created, adopted, info, waited, pruned, forced = played.results
     assert planned["diff"] == created["diff"]
-    assert "spec.user.uid: 1000\n" in created["diff"]["after"]
+    assert "spec.user.uid: (hidden)\n" in created["diff"]["after"]
     assert adopted["summary"] == ["custom-resource database/orders: unchanged"]
     assert info["custom_resources"] == [{**created["custom_resource"], "owner": "shop"}]
     assert info["custom_resources"][0]["spec"] == SPEC

@@ -37,7 +37,7 @@ def test_labels_are_set_once(play: Play, manager: InMemoryManager) -> None:
     )
 
     assert [each["changed"] for each in played.results] == [True, True, False]
-    assert "+labels.zone: north" in played.output
+    assert "+labels.zone: (hidden)" in played.output
     assert played.result["node"]["labels"] == {"zone": "north"}
     assert manager.state.nodes["m1"].spec.labels == {"zone": "north"}
 

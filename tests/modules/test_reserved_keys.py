@@ -52,7 +52,7 @@ def test_a_service_with_reserved_keys_can_be_changed(play, manager):
 
 def test_the_result_of_a_failed_rollout_keeps_its_own_error(play, manager):
     manager.put(ServiceSpec(name="odd", image="web:1", labels=STORED))
-    options = {"name": "odd", "image": "fails:2", "update": {"monitor": "0s"}}
+    options = {"name": "odd", "image": "fails:2", "update": {"monitor": "0s"}, "show_values": True}
 
     result = play(task("warren_service", options)).result
 

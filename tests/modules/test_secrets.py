@@ -40,7 +40,10 @@ def test_a_secret_is_kept_and_compared(play: Play, manager: InMemoryManager) -> 
     results = played.results
     changes = [each["changed"] for each in results]
     assert changes == [True, True, False, False, False], played.output
-    assert results[1]["diff"]["after"] == "name: db\nlabels.team: a\nvalue: version 1 (hidden)\n"
+    assert (
+        results[1]["diff"]["after"]
+        == "name: db\nlabels.team: (hidden)\nvalue: version 1 (hidden)\n"
+    )
     assert results[4]["secrets"][0]["versions"][0]["size"] == len(ONE)
     assert opened(manager, "db") == [ONE.encode()]
     for value in (ONE, coded):

@@ -156,7 +156,7 @@ REFUSALS: list[tuple[dict[str, Any], str, str]] = [
     ),
     ({"replicas": -1}, "web.replicas: -1 is not between 0 and 10000", "web.replicas"),
     ({"name": "My_Web"}, "service.name: 'My_Web' is not a DNS label", "service.name"),
-    ({"command": "sleep 1"}, "web.command: 'sleep 1' is not a list", "web.command"),
+    ({"command": "sleep 1"}, "web.command: the value is not a list", "web.command"),
     ({"image": None}, "web.image: is required", "web.image"),
     (
         {"mode": "global", "replicas": 2},

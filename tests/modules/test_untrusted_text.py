@@ -147,7 +147,7 @@ def test_playbooks_print_log_lines_and_labels_without_evaluating_them(
         manager.hosts.log_lines.append(warren_pb2.LogLine(task_id=writer, line=text.encode()))
     (tmp_path / "web.yml").write_text("service: {name: web, labels: {note: other}}")
 
-    played = playbook(name, "-e", json.dumps(PLAYBOOKS[name]))
+    played = playbook(name, "-e", json.dumps(PLAYBOOKS[name]), "-e", "warren_show_values=true")
 
     assert not probe.marker.exists()
     assert text in played.output

@@ -22,7 +22,9 @@ def test_a_volume_is_kept(call: Call, manager: InMemoryManager) -> None:
     results = played.results
     changes = [each["changed"] for each in results]
     assert changes == [True, True, False, False, True, False]
-    assert results[0]["diff"]["after"] == "name: data\nuid: 999\nmode: 0700\nlabels.team: a\n"
+    assert (
+        results[0]["diff"]["after"] == "name: data\nuid: 999\nmode: 0700\nlabels.team: (hidden)\n"
+    )
     assert results[0]["volume"] == {}
     assert results[4]["diff"]["before"] == "shared: false\n"
     assert results[4]["diff"]["after"] == "shared: true\n"

@@ -84,6 +84,13 @@ def add_dry_run_option(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_plan_options(parser: argparse.ArgumentParser) -> None:
+    """Adds `--dry-run` and `--show-values` to a command whose plan shows the changed fields."""
+    add_dry_run_option(parser)
+    more = "show the values of env and other fields that may hold credentials in the plan"
+    parser.add_argument("--show-values", action="store_true", help=more)
+
+
 def plan_lines(result: str, plan: Sequence[str]) -> list[str]:
     """Returns the result of a dry run, followed by the indented lines of its plan."""
     return [result, *(f"  {line}" for line in plan)]
@@ -212,12 +219,20 @@ def _seconds(text: str) -> float:
 def parse_pairs(texts: Sequence[str], option: str, *, form: str = "KEY=VALUE") -> dict[str, str]:
     """Parses `KEY=VALUE` options into a mapping."""
     found = {}
-    for text in texts:
+    for number, text in enumerate(texts, 1):
         key, separator, value = text.partition("=")
         if not separator or not key:
-            raise InvalidInput(f"expected {form}, got {text!r}", path=option)
+            given = f" in argument {number}" if _is_sensitive(option) else f", got {text!r}"
+            raise InvalidInput(f"expected {form}{given}", path=option)
         found[key] = value
     return found
+
+
+def _is_sensitive(option: str) -> bool:
+    """Returns True for an option such as `--env` or `--health-header`, by the field it sets."""
+    from warren.model.redaction import is_sensitive_input
+
+    return any(is_sensitive_input(f".{w}{end}") for w in option.split("-") for end in ("", "s"))
 
 
 def split_names(texts: Sequence[str] | None) -> list[str] | None:
@@ -232,7 +247,8 @@ def split_command(command: str | None, option: str) -> list[str]:
     try:
         return shlex.split(command or "")
     except ValueError as error:
-        raise InvalidInput(f"{command!r}: {error}", path=option) from None
+        message = f"cannot be split into words: {str(error).lower()}"
+        raise InvalidInput(message, path=option) from None
 
 
 def print_stderr(text: str) -> None:

@@ -8,12 +8,12 @@ from warren.cli import common
 from warren.cli.common import Options
 from warren.cli.output import rollout_text, terminal
 from warren.cli.output.progress import ProgressLine
-from warren.model import builds, manifest
+from warren.model import builds, manifest, redaction
 from warren.model.admission import ADMISSION_PREFIX
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.kinds import Kind
 from warren.model.route_views import RouteApplied
-from warren.model.services import ServiceSpec
+from warren.model.services import HIDDEN, ServiceSpec
 from warren.model.views import Change, ConfigApplied, SecretApplied, ServiceApplied, ServiceView
 
 if TYPE_CHECKING:
@@ -155,7 +155,7 @@ def dry_run(options: Options, *responses: ServiceApplied) -> int:
     if options.output != "table":
         return common.show_data(options, list(map(plan_data, responses)))
     for each in responses:
-        print("\n".join(plan_lines(each)))
+        print("\n".join(plan_lines(each, show_values=options.show_values)))
         _print_warnings(each.warnings)
     return 0
 
@@ -189,27 +189,27 @@ def notes_data(response: Any) -> dict[str, Any]:
 def result_lines(options: Options, kind: Kind, name: str, response: Any) -> list[str]:
     """Formats the result of applying an object, or its plan in a dry run."""
     if options.dry_run:
-        return object_lines(f"{kind.name} {name}", response)
+        return object_lines(f"{kind.name} {name}", response, show_values=options.show_values)
     return [f"{name}: {result_status(response)}"]
 
 
-def object_lines(what: str, response: Any) -> list[str]:
+def object_lines(what: str, response: Any, *, show_values: bool = False) -> list[str]:
     """Formats the plan for an object, where `what` is its kind and name.
 
     For a service, the plan includes the effect on its tasks.
     """
     if isinstance(response, ServiceApplied):
-        return plan_lines(response)
+        return plan_lines(response, show_values=show_values)
     plan = [f"  {line}" for line in getattr(response, "plan", ())]
     if isinstance(response, SecretApplied | ConfigApplied) and response.rollouts:
         plan = [f"  starts a rollout of {', '.join(sorted(response.rollouts))}"]
     if not response.changed:
         return [f"{what}: no changes", *plan]
     title = f"{what}: {'will be created' if response.before is None else 'will be changed'}"
-    return [title, *_change_lines(response.changes), *plan]
+    return [title, *_change_lines(response.changes, show_values=show_values), *plan]
 
 
-def plan_lines(response: ServiceApplied) -> list[str]:
+def plan_lines(response: ServiceApplied, *, show_values: bool = False) -> list[str]:
     """Formats the plan for a service: the changed fields, then the effect on its tasks."""
     name = response.after.name
     if not response.changed:
@@ -221,16 +221,23 @@ def plan_lines(response: ServiceApplied) -> list[str]:
         title = f"service {name}: {way} ({plan.strategy.value})"
     else:
         title = f"service {name}: will be changed (resulting revision: {response.revision})"
-    return [title, *_change_lines(response.changes), *(f"  {line}" for line in response.plan)]
+    changes = _change_lines(response.changes, show_values=show_values)
+    return [title, *changes, *(f"  {line}" for line in response.plan)]
 
 
-def _change_lines(changes: Sequence[Change]) -> list[str]:
+def _change_lines(changes: Sequence[Change], *, show_values: bool) -> list[str]:
     width = max((len(change.path) for change in changes), default=0)
-    return [f"  {change.path.ljust(width)}  {change_text(change)}" for change in changes]
+    return [
+        f"  {change.path.ljust(width)}  {change_text(change, show_values=show_values)}"
+        for change in changes
+    ]
 
 
-def change_text(change: Change) -> str:
-    """Formats the old and the new value of a field."""
+def change_text(change: Change, *, show_values: bool = False) -> str:
+    """Formats the old and the new value of a field, or only what happens to a sensitive one."""
+    if redaction.is_sensitive(change) and not show_values:
+        verb = "added" if not change.before else "changed" if change.after else "removed"
+        return f"{HIDDEN} ({verb})"
     before, after = terminal.one_line(change.before), terminal.one_line(change.after)
     if change.before == change.after:
         return f"{after} (changed)"

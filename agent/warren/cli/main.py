@@ -151,7 +151,7 @@ def build_parser(command: str = "") -> argparse.ArgumentParser:
     """
     parser = Parser(prog="warren", description="Run containers on a cluster of Linux hosts.")
     parser.add_argument("--version", action="version", version=f"warren {warren.__version__}")
-    parser.set_defaults(output="table", context="", timeout=10.0)
+    parser.set_defaults(output="table", context="", timeout=10.0, show_values=False)
     _add_global_options(parser)
     shared = argparse.ArgumentParser(add_help=False)
     _add_global_options(shared)

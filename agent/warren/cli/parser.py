@@ -20,6 +20,8 @@ _SYNONYMS = {
     "undo": "rollback",
 }
 """Maps command names from other tools, or other command groups, to the name to suggest."""
+_VALUE_OPTIONS = frozenset(("--env", "--from-literal"))
+"""The options of the commands in which a stray argument may be a password, or a part of one."""
 _SIMILARITY_CUTOFF = 0.7
 """The minimum similarity at which a word is treated as a typo of a command."""
 
@@ -99,7 +101,10 @@ class Parser(argparse.ArgumentParser):
 
     def _unknown(self, word: str) -> str:
         if not word.startswith("-"):
-            return f"unexpected argument {word!r}"
+            if _VALUE_OPTIONS.isdisjoint(self._option_string_actions):
+                return f"unexpected argument {word!r}"
+            position = len(self._words) - self._words[::-1].index(word)
+            return f"unexpected argument at position {position}; quote a value that has spaces"
         name = word.partition("=")[0]
         known = [text for text in self._option_string_actions if text.startswith("--")]
         return f"unknown option {name}{_did_you_mean(difflib.get_close_matches(name, known, n=1))}"

@@ -91,7 +91,7 @@ class Group:
             parser = self.add(verb, summary, write)
             parser.set_defaults(verb=verb)
             add_options(parser)
-            common.add_dry_run_option(parser)
+            common.add_plan_options(parser)
 
     def add_rm(self, run: common.Command | None = None, *, about: str = "") -> Parser:
         """Adds `rm`. `run` is for a kind that has options or waits."""

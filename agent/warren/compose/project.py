@@ -69,6 +69,10 @@ class Project:
     secrets: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
     extension: Mapping[str, Any] = field(default_factory=dict)
     """The value of the top-level `x-warren` key."""
+    file_variables: Mapping[str, Mapping[str, str]] = field(
+        default_factory=dict, compare=False, repr=False
+    )
+    """The variables that `env_file` defines, by the path of the service, such as `services.web`."""
     notes: tuple[Note, ...] = ()
     locations: Mapping[str, SourceLocation] = field(default_factory=dict)
     """The source location of each path, down to the keys of services."""

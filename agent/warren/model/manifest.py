@@ -29,7 +29,7 @@ from typing import (
     get_type_hints,
 )
 
-from warren.model import dependencies, json_objects, port_forms, typed, units
+from warren.model import dependencies, json_objects, port_forms, redaction, typed, units
 from warren.model.admission import AdmissionPolicySpec
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import ONE_OR_MORE, Constraint
@@ -225,7 +225,8 @@ def unknown_key(key: str, known: tuple[str, ...], path: Path) -> InvalidInput:
     """Returns the error for an unknown key, with the closest known key as a suggestion."""
     close = get_close_matches(key, known, n=1, cutoff=0.6)
     hint = f"did you mean {close[0]}?" if close else f"valid keys are {', '.join(known)}"
-    return InvalidInput(f"unknown key ({hint})", path=format_path((*path, key)))
+    shown = redaction.shown_key(key)
+    return InvalidInput(f"unknown key ({hint})", path=format_path((*path, shown)))
 
 
 def parse(
@@ -252,6 +253,8 @@ def _read_fields(kind: type[T], entries: dict[str, object], path: Path) -> T:
         entries = port_forms.expand(entries, format_path(path))
     for key in entries:
         if key not in plan and not is_extension(key):
+            if not get_close_matches(key, plan, n=1, cutoff=0.8):
+                _reject_part_of_value(key, entries, path, "is unknown")
             raise unknown_key(key, tuple(plan), path)
     values = {}
     for name, entry in plan.items():
@@ -260,6 +263,13 @@ def _read_fields(kind: type[T], entries: dict[str, object], path: Path) -> T:
         elif entry.required:
             raise InvalidInput("is required", path=format_path((*path, name)))
     return kind(**values)
+
+
+def _reject_part_of_value(key: str, entries: dict[str, object], path: Path, problem: str) -> None:
+    """Raises InvalidInput for an invalid key without naming it, if it may be a part of a secret."""
+    if before := redaction.sensitive_key_before(key, entries, format_path(path)):
+        message = f"the key after {before} {problem}; {redaction.COMMA_ADVICE}"
+        raise InvalidInput(message, path=format_path(path)) from None
 
 
 def _write_fields(value: Any, form: Form, only: Container[str] | None = None) -> dict[str, Any]:
@@ -388,7 +398,7 @@ def _constrained(read: Reader, constraints: list[Constraint]) -> Reader:
             assert isinstance(constraint, Constraint)
             problem = constraint.check(parsed)
             if problem:
-                raise InvalidInput(problem, path=format_path(path))
+                raise _failed_check(parsed, problem, path)
         return parsed
 
     return read_checked
@@ -401,7 +411,7 @@ def _one_or_more(read: Reader) -> Reader:
 def _list(read: Reader, write: Writer) -> tuple[Reader, Writer]:
     def read_list(value: object, path: Path) -> tuple[Any, ...]:
         if not isinstance(value, list | tuple):
-            raise InvalidInput(f"{_format_value(value)} is not a list", path=format_path(path))
+            raise _invalid(value, "is not a list", path)
         return tuple(read(item, (*path, index)) for index, item in enumerate(value))
 
     return read_list, lambda value, form: [write(item, form) for item in value]
@@ -410,7 +420,23 @@ def _list(read: Reader, write: Writer) -> tuple[Reader, Writer]:
 def _map(read_key: Reader, read: Reader, write: Writer) -> tuple[Reader, Writer]:
     def read_map(value: object, path: Path) -> dict[str, Any]:
         entries = _mapping(value, path)
+        if entries and redaction.is_sensitive_input(format_path(path)):
+            return dict(read_sensitive(key, entries, path) for key in entries)
         return {read_key(key, path): read(item, (*path, key)) for key, item in entries.items()}
+
+    def read_sensitive(key: str, entries: dict[str, object], path: Path) -> tuple[str, Any]:
+        try:
+            return read_key(key, ()), read(entries[key], (*path, key))
+        except InvalidInput as error:
+            if entries[key] is None:
+                _reject_part_of_value(key, entries, path, "has no value")
+            shown = redaction.shown_key(key)
+            if shown != key and (entries[key] is None or "=" in key):
+                message = f"{shown!r} is not NAME: value"
+                raise InvalidInput(message, path=format_path(path)) from None
+            if error.path:
+                raise
+            raise InvalidInput(error.message, path=format_path(path)) from None
 
     return read_map, lambda value, form: {
         key: write(value[key], form) for key in sorted(value)
@@ -426,9 +452,7 @@ def _enum(kind: type[Enum]) -> tuple[Reader, Writer]:
         word = value.strip().lower().replace("-", "_") if isinstance(value, str) else ""
         member = members.get(word)
         if member is None:
-            raise InvalidInput(
-                f"{_format_value(value)} is not one of {', '.join(members)}", path=format_path(path)
-            )
+            raise _invalid(value, f"is not one of {', '.join(members)}", path)
         return member
 
     return read, lambda value, _form: value.value
@@ -441,8 +465,7 @@ def _switch(kind: type) -> tuple[Reader, Writer]:
         try:
             return kind() if _boolean(value, path) else None
         except InvalidInput:
-            message = f"{_format_value(value)} is not true, false or a mapping of settings"
-            raise InvalidInput(message, path=format_path(path)) from None
+            raise _invalid(value, "is not true, false or a mapping of settings", path) from None
 
     return read, lambda value, form: _write_fields(value, form) or True
 
@@ -450,7 +473,8 @@ def _switch(kind: type) -> tuple[Reader, Writer]:
 def _mapping(value: object, path: Path) -> dict[str, object]:
     """Returns the value as a mapping with string keys. YAML also allows numeric keys."""
     if not isinstance(value, Mapping):
-        raise InvalidInput(f"{_format_value(value)} is not a mapping", path=format_path(path))
+        # The value may be a misplaced secret, as in `registry_auth: user:password`.
+        raise InvalidInput(f"{_describe(value)} is not a mapping", path=format_path(path))
     return {_text(key, path): item for key, item in value.items()}
 
 
@@ -465,7 +489,7 @@ def _text(value: object, path: Path) -> str:
         return str(value)
     if not isinstance(value, str):
         hint = "; put it in quotes" if isinstance(value, bool | float) else ""
-        raise InvalidInput(f"{_format_value(value)} is not a string{hint}", path=format_path(path))
+        raise _invalid(value, f"is not a string{hint}", path)
     try:
         value.encode()
     except UnicodeEncodeError:
@@ -475,19 +499,12 @@ def _text(value: object, path: Path) -> str:
     return str(value)
 
 
-def _secret_text(value: object, path: Path) -> str:
-    """Reads a string without including the value in any error message."""
-    if isinstance(value, list | tuple | Mapping):
-        raise InvalidInput("is not a string", path=format_path(path))
-    return _text(value, path)
-
-
 def _integer(value: object, path: Path) -> int:
     value = _undo_yaml_misread(value)
     if isinstance(value, str) and re.fullmatch(r"\s*[+-]?[0-9]{1,20}\s*", value):
         value = int(value)
     if not isinstance(value, int) or isinstance(value, bool):
-        raise InvalidInput(f"{_format_value(value)} is not an integer", path=format_path(path))
+        raise _invalid(value, "is not an integer", path)
     return value
 
 
@@ -497,7 +514,7 @@ def _number(value: object, path: Path) -> float:
         value = float(value)
     # The comparison also rejects NaN, and integers that no float can hold.
     if not isinstance(value, int | float) or isinstance(value, bool) or not abs(value) < 1e308:
-        raise InvalidInput(f"{_format_value(value)} is not a number", path=format_path(path))
+        raise _invalid(value, "is not a number", path)
     return float(value)
 
 
@@ -515,7 +532,7 @@ def _boolean(value: object, path: Path) -> bool:
         return value
     word = str(value).strip().lower() if isinstance(value, str | int) else ""
     if word not in _BOOLEANS:
-        raise InvalidInput(f"{_format_value(value)} is not true or false", path=format_path(path))
+        raise _invalid(value, "is not true or false", path)
     return _BOOLEANS[word]
 
 
@@ -532,10 +549,10 @@ def _quantity(parse: Callable[[object], Q], value: object, path: Path, low: Q, h
     try:
         parsed = parse(value)
     except (ValueError, OverflowError) as error:
-        raise InvalidInput(str(error), path=format_path(path)) from None
+        raise _failed_check(value, str(error), path) from None
     if not low <= parsed <= high:
         sense = "negative" if parsed < low else "too large"
-        raise InvalidInput(f"{_format_value(value)} is {sense}", path=format_path(path))
+        raise _invalid(value, f"is {sense}", path)
     return parsed
 
 
@@ -547,12 +564,26 @@ def _time(value: object, path: Path) -> datetime:
         raise InvalidInput(message, path=format_path(path)) from None
 
 
-def _format_value(value: object) -> str:
-    """Formats a value as the user wrote it, truncated for an error message."""
-    if isinstance(value, bool):
-        return "true" if value else "false"
-    text = "null" if value is None else typed.text_of(value) or repr(value)
-    return text if len(text) <= 60 else f"{text[:57]}..."
+def _invalid(value: object, problem: str, path: Path) -> InvalidInput:
+    """Returns an error that starts with the value as the user wrote it, unless it is sensitive."""
+    where = format_path(path)
+    shown = _describe(value) if redaction.is_sensitive_input(where) else json_objects.brief(value)
+    return InvalidInput(f"{shown} {problem}", path=where)
+
+
+def _failed_check(value: object, message: str, path: Path) -> InvalidInput:
+    """Returns the error for the message of a check, which may start with the value."""
+    problem = message.removeprefix(f"{value!r} ")
+    if problem != message:
+        return _invalid(value, problem, path)
+    return InvalidInput(message, path=format_path(path))
+
+
+def _describe(value: object) -> str:
+    """Returns the type of a value for an error message, or the value if it cannot be a secret."""
+    if value is None or isinstance(value, bool | list | tuple | Mapping):
+        return json_objects.brief(value)
+    return "the number" if isinstance(value, int | float) else "the value"
 
 
 def _as_is(value: Any, _form: Form) -> object:
@@ -589,7 +620,7 @@ _SCALARS: dict[type, tuple[Reader, Writer]] = {
 }
 _NEW_TYPES: dict[Any, tuple[Reader, Writer]] = {
     Bytes: (_size, _write_size),
-    Secret: (_secret_text, _write_secret),
+    Secret: (_text, _write_secret),
     json_objects.JsonObject: (
         lambda value, path: json_objects.encode(value, format_path(path)),
         lambda value, _form: json_objects.decode(value),

@@ -151,6 +151,14 @@ class _VaultValueError(Exception):
 class _Loader(yaml.SafeLoader):
     """A YAML loader that preserves the spelling of numbers and loads dates as strings."""
 
+    def construct_object(self, node: yaml.Node, deep: bool = False) -> Any:
+        """Converts Python's errors, as for `!!int a`, which have the value and no line."""
+        try:
+            return super().construct_object(node, deep)
+        except (ValueError, LookupError):
+            problem = "the value is not of the type that it seems to have; put it in quotes"
+            raise yaml.constructor.ConstructorError(None, None, problem, node.start_mark) from None
+
 
 def _construct_int(loader: yaml.SafeLoader, node: yaml.ScalarNode) -> int:
     text = str(loader.construct_scalar(node))
@@ -173,6 +181,7 @@ def _reject_vault(_loader: yaml.SafeLoader, node: yaml.Node) -> None:
     raise _VaultValueError(node.start_mark.line + 1)
 
 
+_Loader.add_constructor("tag:yaml.org,2002:value", _construct_string)  # This is a bare `=`.
 _Loader.add_constructor("!vault", _reject_vault)
 _Loader.add_constructor("tag:yaml.org,2002:int", _construct_int)
 _Loader.add_constructor("tag:yaml.org,2002:float", _construct_float)

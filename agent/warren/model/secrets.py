@@ -26,6 +26,8 @@ VALUE_BYTES_MAX = 500 * 1024
 KEEP_VERSIONS = 5
 SECRETS_ROOT = "/run/secrets"
 CONFIGS_ROOT = "/run/configs"
+VARIABLE_LABEL = "warren.compose/variable"
+"""The label of a secret that holds a value from an `env_file`. It names the variable."""
 _MODE = Pattern(r"0[0-7]{3}", 'a file mode in quotes, such as "0400"')
 _ID_MAX = 2**31 - 1
 

@@ -21,6 +21,8 @@ _IN_SYNTAX = re.compile(rf" *(- +)?(-|[\w.-]+: *)?{_NO_BREAK}")
 _AT_LINE_START = re.compile(rf" *(- +|-|[\w.-]+:)?{_NO_BREAK}")
 """Matches a line whose no-break space is a mistake even if the text can be parsed."""
 _FENCE = re.compile(r" *(```|~~~)")
+_QUOTED = re.compile(r"""(,? but found|:)?(?<!unexpected) ('.*'|".*")""")
+"""Matches the parts of the text that a parser's message quotes."""
 _UNCLOSED = {
     "quoted scalar": "the quote that starts here is not closed",
     "flow mapping": "the { that starts here is missing a comma or }",
@@ -32,6 +34,14 @@ _OTHER_MESSAGES = {
     "mapping values are not allowed": (
         "unexpected `:`; check the indentation, or put the value in quotes"
     ),
+    **dict.fromkeys(
+        ("a tag", "the tag", "tag handle"), "a value cannot start with !; put it in quotes"
+    ),
+    "an alias": "a value cannot start with *; put it in quotes",
+    "an anchor": "a value cannot start with &; put it in quotes",
+    "duplicate anchor": "this anchor is already defined",
+    "scanning a block scalar": "a value cannot start with | or >; put it in quotes",
+    "escape": "a backslash in double quotes starts an escape sequence; use single quotes",
     "undefined alias": "undefined alias; define the anchor earlier with `&NAME`",
     "block mapping": "the indentation does not match the lines above",
     "block collection": "the indentation does not match the lines above",
@@ -100,4 +110,4 @@ def _by_parser_message(error: yaml.MarkedYAMLError, line: int, character: str) -
     other = next(
         (message for words, message in _OTHER_MESSAGES.items() if words in parser_message), ""
     )
-    return line, other or f"is not valid YAML: {parser_message}"
+    return line, other or f"is not valid YAML: {_QUOTED.sub('', parser_message)}"

@@ -77,9 +77,8 @@ def _environment(value: Any, path: str, scope: StackScope) -> dict[str, Any]:
     for entry in value:
         name, given, text = entry.partition("=")
         if not templates.is_convertible(text):
-            scope.require_decision(
-                f"{path}.environment.{name}", f"{text} is not imported. {_TEMPLATE_HINT}"
-            )
+            reason = f"is not imported, because its value has a template. {_TEMPLATE_HINT}"
+            scope.require_decision(f"{path}.environment.{name}", reason)
         else:
             found[name] = text if given else None
     return {"environment": found} if found else {}

@@ -21,7 +21,7 @@ def applied_result(module: WarrenModule, header: str, applied: Any) -> dict[str,
     """Returns the result for an applied object or definition, and reports its warnings."""
     for warning in applied.warnings:
         module.warn(warning)
-    before, after = changed_lines(applied.changes)
+    before, after = changed_lines(applied.changes, module)
     if applied.before is None and not after:
         after = f"name: {applied.after.name}\n"
     return {

@@ -27,6 +27,7 @@ try:
     from warren.model.errors import InvalidInput
     from warren.model.manifest import unknown_key
     from warren.model.provenance import ObjectKind
+    from warren.model.secrets import VARIABLE_LABEL
     from warren.reports import change_reports
 except ImportError as error:
     imports.failed(error)
@@ -155,7 +156,7 @@ def results_of(
             {"object": str(each.object), "keys": list(each.keys)}
             for each in applied.undeclared_keys
         ],
-        "drift": ends.drift(applied) if module.check_mode else [],
+        "drift": module.redacted(ends.drift(applied)) if module.check_mode else [],
         "summary": [
             *(_service_line(module, result) for result in found),
             *(_route_line(module, result) for result in route_results),
@@ -167,7 +168,7 @@ def results_of(
         ],
         "diff": [
             *(result.pop("diff") for result in (*found, *route_results, *imported)),
-            *(_diff(each) for each in others),
+            *(_diff(module, each) for each in others),
             *(_removal(module, each) for each in pruned if not each.stays),
             *(_adoption(what, before, owner) for what, before in adopted.items()),
         ],
@@ -235,11 +236,11 @@ def _object(each: Outcome) -> dict[str, Any]:
     return {"object": str(each), "changed": each.answer.changed, "changes": changes, **followers}
 
 
-def _diff(each: Outcome) -> dict[str, str]:
+def _diff(module: WarrenModule, each: Outcome) -> dict[str, str]:
     if each.kind is ObjectKind.CONFIG:
-        diff = config_diff(each.answer)
+        diff = config_diff(each.answer, module)
     else:
-        before, after = services.changed_lines(each.answer.changes)
+        before, after = services.changed_lines(each.answer.changes, module)
         diff = {"before": before, "after": after}
     if each.kind is ObjectKind.ADMISSION_POLICY and each.answer.plan:
         diff["prepared"] = "".join(f"{line}\n" for line in each.answer.plan)
@@ -259,10 +260,16 @@ def mask_secrets(module: WarrenModule, found: Mapping[str, Sequence[Any]]) -> No
     """Registers the manifests' secret values, so that Ansible masks them in all results."""
     for section in ("secrets", "certificates", "registries", "services"):
         for manifest in found.get(section, ()):
-            if not isinstance(manifest, dict):
+            if not isinstance(manifest, dict) or _is_from_env_file(manifest):
                 continue
             auth = manifest.get("registry_auth") if section == "services" else manifest
             values = [auth.get(key) for key in _SECRET_KEYS] if isinstance(auth, dict) else []
             module.no_log_values.update(str(value) for value in values if value)
     if register_secrets is not None:
         register_secrets(module.no_log_values)
+
+
+def _is_from_env_file(manifest: dict[str, Any]) -> bool:
+    """Such a value is in no option, and masking a `1` or a `shop` would corrupt the result."""
+    labels = manifest.get("labels")
+    return isinstance(labels, dict) and VARIABLE_LABEL in labels

@@ -65,5 +65,5 @@ def _result(module: WarrenModule, client: Client, applied: RouteApplied) -> dict
         "changed": applied.changed,
         "route": {**found, **to_dict(applied.after)} if module.check_mode else found,
         "changes": change_reports.changes(applied.changes),
-        "diff": objects.diff(f"route {name}", changed_lines(applied.changes)),
+        "diff": objects.diff(f"route {name}", changed_lines(applied.changes, module)),
     }

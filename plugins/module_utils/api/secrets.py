@@ -69,7 +69,7 @@ def secret_present(module: WarrenModule, value: bytes | None) -> dict[str, Any]:
             dry_run=module.check_mode,
         )
         applied = _arrived(module, applied, client.get_secret)
-        before, after = changed_lines(applied.changes)
+        before, after = changed_lines(applied.changes, module)
         result = _result("secret", applied, {"before": before, "after": after})
         return _wait_and_report(module, client, applied, result, current_secret)
 
@@ -86,14 +86,14 @@ def config_present(module: WarrenModule, value: bytes | None) -> dict[str, Any]:
             dry_run=module.check_mode,
         )
         applied = _arrived(module, applied, client.get_config)
-        result = _result("config", applied, config_diff(applied))
+        result = _result("config", applied, config_diff(applied, module))
         return _wait_and_report(module, client, applied, result, current_config)
 
 
-def config_diff(applied: ConfigApplied) -> dict[str, str]:
+def config_diff(applied: ConfigApplied, module: WarrenModule) -> dict[str, str]:
     """Returns a diff of the config's changed fields and its contents."""
     spec_changes = tuple(change for change in applied.changes if change.path != "value")
-    before, after = changed_lines(spec_changes)
+    before, after = changed_lines(spec_changes, module)
     return {
         "before": before + _text(applied.data_before),
         "after": after + _text(applied.data_after),

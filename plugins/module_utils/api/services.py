@@ -16,6 +16,7 @@ try:
     import yaml
     from warren.client import rollouts, waits
     from warren.client.readiness import route_waits
+    from warren.model import redaction
     from warren.model.errors import NotFound, WaitFailed
     from warren.model.manifest import service_to_dict
     from warren.reports import change_reports, rollout_reports, route_reports, service_reports
@@ -96,13 +97,13 @@ def wait_routes(
             module.warn(f"route {view.spec.name or view.id}: {view.problems[-1]}")
 
 
-def difference(applied: ServiceApplied) -> dict[str, str]:
+def difference(module: WarrenModule, applied: ServiceApplied) -> dict[str, str]:
     """Returns a diff with the changed fields, and the plan for the tasks in `prepared`."""
     name = applied.after.name
     if applied.before is None:
-        before, after = "", to_yaml(service_to_dict(applied.after))
+        before, after = "", to_yaml(module.redacted(service_to_dict(applied.after)))
     else:
-        before, after = changed_lines(applied.changes)
+        before, after = changed_lines(applied.changes, module)
     plan, old, new = applied.rollout_plan, "", ""
     if plan is not None:
         old = f", revision {plan.from_revision}"
@@ -118,8 +119,15 @@ def difference(applied: ServiceApplied) -> dict[str, str]:
     return diff
 
 
-def changed_lines(changes: tuple[Change, ...]) -> tuple[str, str]:
-    """Formats the changes as before and after text. A changed secret is only marked as changed."""
+def changed_lines(
+    changes: tuple[Change, ...], module: WarrenModule | None = None
+) -> tuple[str, str]:
+    """Formats the changes as before and after text.
+
+    A sensitive value is only marked as changed, unless the module has `show_values`.
+    """
+    if module is None or not module.params["show_values"]:
+        changes = tuple(map(redaction.redact, changes))
     before = "".join(f"{c.path}: {c.before}\n" for c in changes if c.before)
     after = "".join(
         f"{c.path}: {c.after}{' (changed)' if c.after == c.before else ''}\n"
@@ -243,7 +251,7 @@ def _result(
         "plan": list(applied.plan),
         "rollout_id": applied.rollout if exists else "",
         "rollout_plan": rollout_reports.rollout_plan(plan) if plan is not None else {},
-        "diff": difference(applied),
+        "diff": difference(module, applied),
     }
 
 

@@ -41,7 +41,7 @@ def present(module: WarrenModule, options: tuple[str, ...] = SPEC_OPTIONS) -> di
         )
         for warning in applied.warnings:
             module.warn(warning)
-        before, after = changed_lines(applied.changes)
+        before, after = changed_lines(applied.changes, module)
         return _result(
             module,
             client,

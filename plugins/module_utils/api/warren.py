@@ -43,6 +43,7 @@ CONNECTION_ARGUMENTS: dict[str, Any] = {
     "context": {"type": "str"},
     "timeout": {"type": "float", "default": 10.0},
     "origin": {"type": "str"},
+    "show_values": {"type": "bool", "default": False},
 }
 
 WAIT_ARGUMENTS: dict[str, Any] = {
@@ -71,8 +72,10 @@ class WarrenModule(AnsibleModule):
     def fail_json(self, msg: str, **result: Any) -> None:
         """Fails with a sanitized message, because Ansible prints untrusted text in it verbatim.
 
-        The result is `changed` if the module changed the cluster before it failed.
+        The result is `changed` if the module changed the cluster before it failed. Ansible prints
+        all of it, so sensitive values are hidden.
         """
+        result = {key: self.redacted(value) for key, value in result.items()}
         if any(getattr(each, "has_changed", False) for each in self._clients):
             result["changed"] = True
         super().fail_json(sanitize(msg), **result)
@@ -80,6 +83,16 @@ class WarrenModule(AnsibleModule):
     def warn(self, warning: str, **more: Any) -> None:
         """Emits a warning that is sanitized as in `fail_json`."""
         super().warn(sanitize(warning), **more)
+
+    def redacted(self, data: Any) -> Any:
+        """Returns an object or a list of changes as a person may see it, given `show_values`."""
+        if getattr(self, "params", {}).get("show_values"):
+            return data
+        try:
+            from warren.model.redaction import redact_data
+        except ImportError:  # An older agent runs only the modules that manage its host.
+            return data
+        return redact_data(data)
 
     def require_state(self, states: Mapping[str, Sequence[str]]) -> None:
         """Rejects options that are valid only with other values of `state`."""

@@ -360,7 +360,7 @@ def test_a_dry_run_shows_changes_and_plan(
 
     (told,) = json.loads(data.out)
     title = ["service web: revision 1 -> 2 (rolling)"]
-    changes = ["  image        web:1 -> web:2", "  labels.team  shop"]
+    changes = ["  image        web:1 -> web:2", "  labels.team  (hidden) (added)"]
     plan = [f"  {line}" for line in told["plan"]]
     assert ran == CliResult(0, "\n".join([*title, *changes, *plan, ""]), "")
     assert [move["slot"] for step in told["rollout_plan"]["steps"] for move in step["moves"]] == [

@@ -122,7 +122,6 @@ def test_warns_about_values_that_may_be_misread(tmp_path: Path) -> None:
 
     project = reading.load(directory=tmp_path)
 
-    moment = "2024-01-02 00:00:00 +0000 UTC"
     notes = [(each.path, each.text, each.location and each.location.line) for each in project.notes]
     assert notes == [
         (
@@ -137,22 +136,22 @@ def test_warns_about_values_that_may_be_misread(tmp_path: Path) -> None:
         ),
         (
             "services.web.environment.VERSION",
-            "1.10 is read as 1.1: put it in quotes to keep it unchanged",
+            "is read as a number: put it in quotes to keep it unchanged",
             6,
         ),
         (
             "services.web.environment.MODE",
-            "0755 is read as 493: put it in quotes to keep it unchanged",
+            "is read as a number: put it in quotes to keep it unchanged",
             7,
         ),
         (
             "services.web.environment.DAY",
-            f"2024-01-02 is read as {moment}: put it in quotes to keep it unchanged",
+            "is read as a date: put it in quotes to keep it unchanged",
             9,
         ),
         (
             "services.web.labels.when",
-            f"2024-01-02 is read as {moment}: put it in quotes to keep it unchanged",
+            "is read as a date: put it in quotes to keep it unchanged",
             11,
         ),
     ]

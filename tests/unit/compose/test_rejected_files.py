@@ -84,7 +84,7 @@ def test_names_the_line_and_the_key(tmp_path: Path, text: str, message: str) -> 
         ("image: ${IMAGE:?is needed}", "image: IMAGE has no value: is needed"),
         (
             "image: ${IMAGE",
-            "image: `${IMAGE` has no closing brace; use $$ for a literal dollar sign",
+            "image: `${` has no closing brace; use $$ for a literal dollar sign",
         ),
         ("ports: [a]", "ports[0]: `a`: a is not a port: use HOST_PORT:CONTAINER_PORT"),
         (

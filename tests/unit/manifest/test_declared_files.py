@@ -66,7 +66,7 @@ def test_every_kind_is_read_from_the_files_of_a_directory(tmp_path: Path) -> Non
             "a.name: is declared more than once",
         ),
         ("secrets: {a: {value: b, src: c}}", "a: only one of value and src may be set"),
-        ("secrets: {a: {value: [hunter2]}}", "a.value: is not a string"),
+        ("secrets: {a: {value: [hunter2]}}", "a.value: a list is not a string"),
         ("secrets: {a: {value_base64: '?'}}", "a.value_base64: is not valid base64"),
         ("secrets: {a: {valeu: b}}", "a.valeu: unknown key (did you mean value?)"),
         ("certificates: {a: {certificate: b}}", "a.key: is required unless key_src is set"),

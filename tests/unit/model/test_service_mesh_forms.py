@@ -52,7 +52,7 @@ def test_an_application_protocol_means_tcp(key: str, word: str, expected: AppPro
     ("keys", "message"),
     [
         ({"proxy": "maybe"}, "api.proxy: 'maybe' is not true, false or a mapping of settings"),
-        ({"identity": ["a"]}, "api.identity: ['a'] is not true, false or a mapping of settings"),
+        ({"identity": ["a"]}, "api.identity: a list is not true, false or a mapping of settings"),
         ({"proxy": {"thread": 2}}, "api.proxy.thread: unknown key (did you mean threads?)"),
         (
             {"ports": [{"target": 443, "protocol": "https"}]},

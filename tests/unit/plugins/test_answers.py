@@ -46,11 +46,11 @@ def test_a_value_is_converted_to_the_type_of_its_default(
         ("maybe", True, "given: 'maybe' is not true or false"),
         ("soon", 300, "given: 'soon' is not a number"),
         (True, 300, "given: 'True' is not a number"),
-        ("web", {}, "given: 'web' is not a mapping"),
-        ("[1", [], "given: '[1' is not a list"),
-        ("A=1\nB", {}, "given: 'A=1\\nB' is not a mapping"),
+        ("web", {}, "given: the value is not a mapping"),
+        ("[1", [], "given: the value is not a list"),
+        ("A=1\nB", {}, "given: the value is not a mapping"),
         ("10, half", [10], "given: '10, half' is not a list of numbers"),
-        ([1], {}, "given: '[1]' is not a mapping"),
+        ([1], {}, "given: the value is not a mapping"),
     ],
 )
 def test_an_invalid_value_is_rejected_with_the_variable_name(

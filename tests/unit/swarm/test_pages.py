@@ -102,9 +102,7 @@ def test_ports_and_items_to_review_are_listed() -> None:
 
     assert "| 80/tcp | shop | [2](#step-2) |" in section(page, "Ports")
     before = section(page, "Before the first step")
-    assert (
-        "| shop | services.web.environment.HOST | {{.Node.Platform.OS}} is not imported." in before
-    )
+    assert "| shop | services.web.environment.HOST | is not imported, because its value" in before
     assert "If registry.example requires a password" in before
 
 

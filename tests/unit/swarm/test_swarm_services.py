@@ -61,7 +61,9 @@ def test_a_service_matches_its_original_stack_file() -> None:
             },
         },
     }
-    left_out = "{{.Node.Platform.OS}} is not imported. Warren has placeholders only for "
+    left_out = (
+        "is not imported, because its value has a template. Warren has placeholders only for "
+    )
     assert [note.path for note in scope.notes] == ["services.web.environment.HOST"]
     assert scope.notes[0].text.startswith(left_out)
 

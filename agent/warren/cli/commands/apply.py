@@ -27,8 +27,8 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser = common.add_command(subparsers, shared, "apply", summary, apply)
     more = "YAML file, directory of YAML files, or - for stdin (repeatable)"
     parser.add_argument("-f", "--file", required=True, action="append", metavar="FILE", help=more)
-    common.add_dry_run_option(parser)
-    more = "with --dry-run, redact the values of env and other fields that may hold credentials"
+    common.add_plan_options(parser)
+    more = "with --dry-run, hide these values also in JSON and YAML output"
     parser.add_argument("--redact", action="store_true", help=more)
     parser.add_argument(
         "--owner", default="", metavar="NAME", help="owner to record on the declared resources"
@@ -135,7 +135,7 @@ def show_plan(options: Options, applied: "DeclarationApplied", *, redact: bool =
         ]
         return common.show_data(options, data)
     for each in found:
-        title, *more = deploy.object_lines(str(each), each.answer)
+        title, *more = deploy.object_lines(str(each), each.answer, show_values=options.show_values)
         print(title)
         last = declarations.last_change(each.provenance) if each.answer.changed else ""
         print("".join(f"{line}\n" for line in (*([f"  {last}"] if last else []), *more)), end="")

@@ -46,7 +46,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
     summary = "deploy the application and remove resources that it no longer defines"
     parser = common.add_command(commands, shared, "up", summary, up)
-    common.add_dry_run_option(parser)
+    common.add_plan_options(parser)
     _add_socket_option(parser)
     more = "take over resources that belong to another owner"
     parser.add_argument("--take-over", action="store_true", help=more)
@@ -260,7 +260,7 @@ def up(options: Options) -> int:
         plan = compose_deploying.with_starts(client, converted, planned)
         if options.dry_run:
             return apply.show_plan(options, plan)
-        _print_plan(plan)
+        _print_plan(options, plan)
         # Warnings about data must appear before anything changes, and even if a wave fails.
         printed = [warning for each in plan.services for warning in each.warnings]
         for warning in printed:
@@ -298,13 +298,13 @@ def build(options: Options) -> int:
     return 0
 
 
-def _print_plan(planned: "DeclarationApplied") -> None:
+def _print_plan(options: Options, planned: "DeclarationApplied") -> None:
     """Prints the plan: one line per new object, and the full diff for each changed object."""
     from warren.client import declarations
 
     for each in declarations.outcomes(planned):
         if each.answer.changed:
-            title, *more = object_lines(str(each), each.answer)
+            title, *more = object_lines(str(each), each.answer, show_values=options.show_values)
             common.print_stderr(
                 "\n".join([title, *(more if each.answer.before is not None else ())])
             )

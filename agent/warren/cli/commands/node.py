@@ -75,7 +75,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         metavar="ADDRESS",
         help="IPv4 address at which peered clusters reach this node; '' for the node's own",
     )
-    common.add_dry_run_option(parser)
+    common.add_plan_options(parser)
     cluster_lease.add_lease_option(parser)
 
     parser = common.add_command(

@@ -74,7 +74,10 @@ def write(options: Options) -> int:
         )
         lines = [f"{name}: {deploy.result_status(applied)}{common.dry_run_mark(options)}"]
         if options.dry_run:
-            lines += (f"  {each.path}  {deploy.change_text(each)}" for each in applied.changes)
+            lines += (
+                f"  {each.path}  {deploy.change_text(each, show_values=options.show_values)}"
+                for each in applied.changes
+            )
         else:
             deploy.print_route_problems(options, client, [applied])
             applied = replace(applied, warnings=())  # They are superseded by those problems.

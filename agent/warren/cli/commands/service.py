@@ -37,14 +37,14 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     )
     service_options.add_create_options(parser)
     parser.set_defaults(verb="create")
-    common.add_dry_run_option(parser)
+    common.add_plan_options(parser)
     wait_options.add_wait_options(parser)
 
     parser = common.add_command(
         commands, shared, "update", "update a service and wait for its rollout", update
     )
     service_options.add_update_options(parser)
-    common.add_dry_run_option(parser)
+    common.add_plan_options(parser)
     wait_options.add_wait_options(parser)
 
     parser = common.add_command(

@@ -16,7 +16,7 @@ from warren.compose.project import Note, SourceLocation
 from warren.compose.reading.interpolation import InterpolationError, interpolate
 from warren.compose.reading.locations import one_line
 from warren.compose.reading.scalars import parse_scalar
-from warren.model import yaml_errors
+from warren.model import redaction, yaml_errors
 from warren.model.errors import InvalidInput
 
 VALUES_MAX = 100_000
@@ -161,7 +161,7 @@ class _DocumentBuilder:
         lines: dict[str, int] = {}
         merged: list[yaml.Node] = []
         for key_node, each in node.value:
-            key = self._key(key_node, path)
+            key = self._key(key_node, path, is_after_value=bool(node.flow_style and values))
             if key in lines:
                 self._reject(
                     key_node, f"{_joined(path, key)} is already defined on line {lines[key]}"
@@ -217,11 +217,14 @@ class _DocumentBuilder:
                     self._merge(each, values, taken, path, keys)
         self._open.remove(id(node))
 
-    def _key(self, node: yaml.Node, path: str) -> str:
+    def _key(self, node: yaml.Node, path: str, *, is_after_value: bool = False) -> str:
         if not isinstance(node, yaml.ScalarNode):
             self._reject(node, f"{path}: a key must be a string, not a list or mapping")
         plain = node.tag == _PLAIN and not node.style
         if plain and not isinstance(parse_scalar(node.value), str):
+            if redaction.is_sensitive_input(path) or is_after_value:
+                advice = "put it in quotes, or the value before it if that has a comma"
+                self._reject(node, f"{path}: a key must be a string: {advice}")
             here = _joined(path, node.value)
             self._reject(node, f"{here}: a key must be a string: put it in quotes")
         return str(node.value)
@@ -235,6 +238,13 @@ class _DocumentBuilder:
 
         def unset(name: str) -> None:
             message = f"the variable {name} is not set: using an empty string"
+            # In a password such as `pa$sword`, the name is a part of the value.
+            is_meant = f"${{{name}" in value or (
+                re.search(rf"(?<!\w)\${name}", value) and name.isupper()
+            )
+            if not is_meant and redaction.is_sensitive_input(path):
+                name = f"a variable in {path}"
+                message = "a $ starts a variable that is not set: use $$ for a literal dollar sign"
             self._notes.setdefault((name, path), Note(path=path, text=message, location=location))
 
         try:

@@ -2,7 +2,7 @@
 
 A line is `NAME=value`, `NAME: value` or `export NAME=value`. A bare `NAME` takes its value from the
 known variables. ` #` starts a comment. Double-quoted values can span lines and contain variables
-and escapes. Single-quoted values are literal.
+and escapes. Single-quoted values are literal. No error quotes a line, which may hold a password.
 """
 
 import re
@@ -15,6 +15,7 @@ from warren.compose.reading.locations import one_line
 from warren.model.errors import InvalidInput
 
 _BLANK = " \t\v\f\r\x85\xa0"
+_NOT_AN_ENTRY = "this line is not NAME=value"
 _ESCAPES = re.compile(r'\\([abcfnrtv$"\\]|0\d{0,3})')
 _ESCAPE_VALUES = {
     "a": "\a",
@@ -45,7 +46,7 @@ def read_raw_into(
             continue
         name, equals, value = line.partition("=")
         if not name or name != "".join(name.split()):
-            raise InvalidInput(one_line(f"`{line}` is not NAME=value"), path=f"{file}:{number}")
+            raise InvalidInput(_NOT_AN_ENTRY, path=f"{file}:{number}")
         found = value if equals else known.get(name)
         if found is not None:
             variables[name] = found
@@ -66,7 +67,7 @@ class _Reader:
         while self._skip_to_entry():
             name, equals = self._name()
             if " " in name:
-                self._reject(f"the variable name `{name}` contains a space")
+                self._reject("the variable name contains a space")
             if equals:
                 self._variables[name] = self._value()
             elif (value := self._known.get(name)) is not None:
@@ -96,8 +97,7 @@ class _Reader:
                     self._at += 1
                 return self._text[start:at].rstrip(), character != "\n"
             if not (character in _BLANK or character in "_.-[]" or character.isalnum()):
-                line = self._text[start : self._line_end()].rstrip()
-                self._reject(f"`{line}` is not NAME=value: a name cannot contain {character!r}")
+                self._reject(f"{_NOT_AN_ENTRY}; put a value that spans lines in quotes")
         self._at = len(self._text)
         return self._text[start:].rstrip(), False
 

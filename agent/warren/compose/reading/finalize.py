@@ -14,6 +14,7 @@ from warren.compose.reading.models import SECTIONS, VALUE, Model
 from warren.compose.reading.scalars import Timestamp, as_text
 from warren.compose.reading.schemas import normalize
 from warren.compose.reading.sources import LoadContext
+from warren.model import redaction
 from warren.model.typed import text_of
 
 
@@ -41,6 +42,7 @@ def project(
         directory=str(load_context.directory),
         written=load_context.written,
         extension=_extension(model),
+        file_variables=finalizer.file_variables,
         notes=(*_unset(load_context), *finalizer.notes),
         locations=model.locations.for_sections(sections),
         **sections,
@@ -67,6 +69,7 @@ class _Finalizer:
         self._locations = model.locations
         self._load_context = load_context
         self.notes: list[Note] = []
+        self.file_variables: dict[str, dict[str, str]] = {}
 
     def services(self, disabled: Container[str]) -> dict[str, Any]:
         """Returns the enabled services, as Compose would start them."""
@@ -138,8 +141,10 @@ class _Finalizer:
             typed = each.typed if isinstance(each, Timestamp) else text_of(each)
             if typed is not None and typed != as_text(each):
                 here = f"{path}.{key}"
-                text = f"{typed} is read as {as_text(each)}: put it in quotes to keep it unchanged"
-                self.note(here, text)
+                text = f"{typed} is read as {as_text(each)}"
+                if redaction.is_sensitive_input(here):
+                    text = f"is read as a {'date' if isinstance(each, Timestamp) else 'number'}"
+                self.note(here, f"{text}: put it in quotes to keep it unchanged")
 
     def note(self, path: str, text: str) -> None:
         """Records a note about a key."""
@@ -152,7 +157,7 @@ class _Finalizer:
             for key, each in pairs(service.get("environment")).items()
         }
         given = {key: as_text(each) for key, each in own.items() if each is not None}
-        found = dict(given)
+        found: dict[str, str] = {}
         for index, file in enumerate(service.get("env_file", ())):
             here = f"{path}.env_file[{index}]"
             if text := self._text(file["path"], here, required=file["required"]):
@@ -161,7 +166,8 @@ class _Finalizer:
                     message = f"`{file['format']}` is not a valid format: use `raw`, or omit it"
                     raise self._locations.error(f"{here}.format", message)
                 read(found, text, ChainMap(outside, given), self._display_path(file["path"]))
-        return {**found, **own}
+        self.file_variables[path] = found
+        return {**given, **found, **own}
 
     def _labels(self, service: Mapping[str, Any], path: str) -> dict[str, Any]:
         found: dict[str, str] = {}

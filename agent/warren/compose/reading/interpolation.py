@@ -15,7 +15,7 @@ _INSIDE = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)(?:(:?[-+?])(.*))?", re.DOTALL)
 
 
 class InterpolationError(Exception):
-    """A string could not be interpolated."""
+    """A string could not be interpolated. The message does not quote it."""
 
 
 def _ignore(_: str) -> None:
@@ -56,9 +56,7 @@ def _closing(text: str, start: int) -> int:
             raise InterpolationError("the braces are nested too deeply")
     last = text.rfind("}", start)
     if last < 0:
-        raise InterpolationError(
-            f"`{text[start:]}` has no closing brace; use $$ for a literal dollar sign"
-        )
+        raise InterpolationError("`${` has no closing brace; use $$ for a literal dollar sign")
     return last
 
 
@@ -66,7 +64,7 @@ def _braced(inside: str, values: Mapping[str, str], unset: Callable[[str], None]
     found = _INSIDE.fullmatch(inside)
     if found is None:
         raise InterpolationError(
-            f"`${{{inside}}}` is not a valid variable reference; use $$ for a literal dollar sign"
+            "`${…}` is not a valid variable reference; use $$ for a literal dollar sign"
         )
     name, operator, word = found[1], found[2] or "", found[3] or ""
     if not operator:

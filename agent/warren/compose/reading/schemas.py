@@ -12,6 +12,7 @@ from difflib import get_close_matches
 from typing import Any
 
 from warren.compose.reading.locations import SourceMap
+from warren.model import redaction
 
 _KINDS: Mapping[str, Callable[[object], bool]] = {
     "a string": lambda value: isinstance(value, str),
@@ -67,7 +68,7 @@ def check(
         is_word = "a string" in schema.kinds and isinstance(value, int | float)
         hint = ": put it in quotes" if is_word else ""
         raise locations.error(
-            path, f"must be {_describe_expected(schema)}, not {_describe_actual(value)}{hint}"
+            path, f"must be {_describe_expected(schema)}, not {_describe_actual(value, path)}{hint}"
         )
     elif schema.choices and value not in schema.choices:
         raise locations.error(path, f"`{value}` is not one of {', '.join(schema.choices)}")
@@ -84,7 +85,12 @@ def _check_mapping(
         if below is not None:
             check(each, below, here, locations, is_partial=is_partial)
         elif not key.startswith("x-"):
-            raise locations.error(here, f"is not a Compose key{_suggestion(key, schema.keys)}")
+            before = redaction.sensitive_key_before(key, value, path)
+            if before and not get_close_matches(key, schema.keys, n=1, cutoff=0.8):
+                problem = f"the key after {before} is not a Compose key"
+                raise locations.error(path, f"{problem}; {redaction.COMMA_ADVICE}")
+            shown = here.removesuffix(key) + redaction.shown_key(key)
+            raise locations.error(shown, f"is not a Compose key{_suggestion(key, schema.keys)}")
     missing = [] if is_partial else [key for key in schema.required if key not in value]
     if missing:
         raise locations.error(path, f"has no `{missing[0]}`")
@@ -141,9 +147,11 @@ def _describe_expected(schema: Schema) -> str:
     return " or ".join(kinds)
 
 
-def _describe_actual(value: Any) -> str:
+def _describe_actual(value: Any, path: str) -> str:
     if value is None:
         return "empty"
     if isinstance(value, dict | list):
         return "a mapping" if isinstance(value, dict) else "a list"
+    if redaction.is_sensitive_input(path) and not isinstance(value, bool):
+        return "a string" if isinstance(value, str) else "a number"
     return f"`{str(value).lower() if isinstance(value, bool) else value}`"

@@ -27,7 +27,7 @@ from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.errors import WarrenError
 from warren.model.records import replace
 from warren.model.rollouts import AnalysisRecord, Rollout, RolloutPhase, RolloutState
-from warren.model.services import ServiceMode
+from warren.model.services import HIDDEN, ServiceMode
 from warren.model.tasks import Task, TaskState
 from warren.model.units import format_duration
 from warren.model.views import PlanMove, PlanStep, RolloutPlan
@@ -413,10 +413,10 @@ def _blocker_message(task: Task, message: str) -> str:
 def lines(plan: RolloutPlan) -> tuple[str, ...]:
     """Formats the plan as lines for the user."""
     output: list[str] = []
-    if plan.pin is not None:
-        output.append(
-            f"pin  {', '.join(plan.pin.clients)} routed to the new tasks as soon as one is ready"
-        )
+    if (pin := plan.pin) is not None:
+        headers, cookies = (dict.fromkeys(each, HIDDEN) for each in (pin.headers, pin.cookies))
+        clients = ", ".join(replace(pin, headers=headers, cookies=cookies).clients)
+        output.append(f"pin  {clients} routed to the new tasks as soon as one is ready")
     if plan.job_before:
         output.append(f"before  job {plan.job_before} must succeed")
     for step in plan.steps:

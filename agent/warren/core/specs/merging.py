@@ -13,6 +13,8 @@ from warren.model.errors import InvalidInput
 from warren.model.views import Change
 
 S = TypeVar("S")
+_MAPPINGS = ("env", "labels")
+"""The fields in which an empty value differs from a missing entry."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -106,7 +108,9 @@ def _differences(
     keys = _keys(*actual)
     if keys is None:
         if actual[0] != actual[1]:
-            yield path, *shown
+            is_entry = len(path) > 1 and path[-2] in _MAPPINGS
+            one, other = ('""' if is_entry and each == "" else each for each in shown)
+            yield path, one, other
         return
     for key in keys:
         yield from _differences(

@@ -36,7 +36,7 @@ def test_a_plan_shows_values_unless_it_is_redacted(
         cluster: {task_history: 3}
         """
     )
-    words = ("apply", "-f", str(file), "--dry-run", "-o", output)
+    words = ("apply", "-f", str(file), "--dry-run", "--show-values", "-o", output)
 
     plain, redacted = warren(*words), warren(*words, "--redact")
 
@@ -67,7 +67,7 @@ def test_a_directory_is_applied_and_pruned(
     assert planned.out.splitlines() == [
         "volume data: will be changed",
         f"  last changed {at} by root, pipeline 7",
-        "  labels.a  b",
+        "  labels.a  (hidden) (added)",
         "service web: would be removed",
         "secret db: would be removed",
     ]

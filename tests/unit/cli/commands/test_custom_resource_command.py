@@ -22,8 +22,8 @@ def cells(result: CliResult) -> list[list[str]]:
 
 
 def test_objects_are_planned_applied_and_shown(warren: Run, declaration: str) -> None:
-    planned = warren("apply", "-f", declaration, "--dry-run")
-    redacted = warren("apply", "-f", declaration, "--dry-run", "--redact")
+    planned = warren("apply", "-f", declaration, "--dry-run", "--show-values")
+    redacted = warren("apply", "-f", declaration, "--dry-run")
     applied = warren("apply", "-f", declaration, "--owner", "shop")
 
     assert planned.out.splitlines()[-4:] == [

@@ -96,7 +96,7 @@ def test_logs_are_those_of_the_run(warren: Run, manager: InMemoryManager) -> Non
     ("words", "message"),
     [
         (("run", "web"), "web is not a job: its mode is replicated"),
-        (("run", "-e", "TO", "migrate"), "env: expected KEY=VALUE, got 'TO'"),
+        (("run", "-e", "TO", "migrate"), "env: expected KEY=VALUE in argument 1"),
         (("run", "--key", "a\nb", "migrate"), "key: must be one line of at most 200 characters"),
         (("show", "migrate", "4"), "migrate has no run 4"),
     ],

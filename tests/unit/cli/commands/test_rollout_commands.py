@@ -275,7 +275,7 @@ def test_removing_canary_checks_keeps_the_steps(warren: Run, manager: InMemoryMa
         ),
         (
             ["service", "update", "web", "--smoke-command", "a 'b"],
-            '--smoke-command: "a \'b": No closing quotation',
+            "--smoke-command: cannot be split into words: no closing quotation",
         ),
         (
             ["service", "update", "web", "--analysis-command", ""],

@@ -56,7 +56,7 @@ def test_a_change_in_a_plan_is_one_line(warren: Run, tmp_path: Path) -> None:
     file = tmp_path / "web.yml"
     file.write_text(json.dumps({"volumes": {"data": {"labels": {"a": f"{RAW}\nb"}}}}))
 
-    printed = warren("apply", "-f", str(file), "--dry-run").out
+    printed = warren("apply", "-f", str(file), "--dry-run", "--show-values").out
 
     assert f"  {ESCAPED}\\nb\n" in printed
 

@@ -284,7 +284,7 @@ def test_rejects_an_invalid_spec_and_names_the_field(
 @pytest.mark.parametrize(
     ("values", "refusal"),
     [
-        ({"env": {"A=B": "x"}}, r"^web\.env: 'A=B' is not a variable name"),
+        ({"env": {"A=B": "x"}}, r"^web\.env: 'A=…' is not NAME: value"),
         ({"env": {"A": "x\0"}}, r"^web\.env\.A: contains a NUL character$"),
         ({"user": ":app"}, r"^web\.user: ':app' is not USER or USER:GROUP$"),
         ({"working_dir": "srv"}, r"^web\.working_dir: 'srv' is not an absolute path"),

@@ -82,12 +82,12 @@ def test_an_invalid_check_is_rejected_with_its_field(
         (
             {"http": {"path": "healthz"}},
             ".http.path",
-            "'healthz' is not a path that starts with / and percent-encodes special characters",
+            "the value is not a path that starts with / and percent-encodes special characters",
         ),
         (
             {"http": {"path": "/a b"}},
             ".http.path",
-            "'/a b' is not a path that starts with / and percent-encodes special characters",
+            "the value is not a path that starts with / and percent-encodes special characters",
         ),
         (
             {"http": {"status": "ok"}},
