@@ -179,7 +179,10 @@ def apply(
         result = _with_rollouts(result, applied[0])
         applied.append(start_exited(client, converted, result, wave))
     plans = [each for each in planned.services if each.after.name in released]
-    return _with_volumes(_merge_results(applied, names, plans), created)
+    # The first wave keeps what a later one stops using. The plan has it removed afterwards.
+    deferred = {each.key: each for each in planned.pruned if each.later}
+    pruned = tuple(deferred.get(e.key, e) if e.stays else e for e in applied[0].pruned)
+    return _with_volumes(replace(_merge_results(applied, names, plans), pruned=pruned), created)
 
 
 def with_starts(

@@ -91,7 +91,9 @@ SERVICE: Mapping[str, KeySupport] = {
     "dns_search": _ignored(_DNS),
     "domainname": _converted("an entry in `hostname_aliases`, together with `hostname`"),
     "entrypoint": _converted("`command`"),
-    "env_file": _converted("`env`; resolved when the file is loaded"),
+    "env_file": _converted(
+        "`env`, or `secrets` with `env_file_secrets`; resolved when the file is loaded"
+    ),
     "environment": _converted("`env`"),
     "expose": _converted("unpublished `ports`"),
     "extends": _converted("resolved when the file is loaded"),

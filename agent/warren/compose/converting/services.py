@@ -8,6 +8,7 @@ from warren.compose.converting import (
     containers,
     deployments,
     devices,
+    env_files,
     healthchecks,
     modes,
     mounts,
@@ -91,6 +92,7 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
     found = volumes.with_slot_owners(found)
     overrides = compose.get(EXTENSION_KEY)
     if isinstance(overrides, Mapping):
+        overrides = {key: each for key, each in overrides.items() if key != env_files.SWITCH}
         found = _closed_for_proxy(found, overrides, service)
         found = overlay(modes.adapt(found, overrides, service), overrides)
         if found.get("replicas", 0) is None:
@@ -103,7 +105,7 @@ def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest
         _check(found, service)
     elif not compose.get("provider"):
         service.diagnostics.rejected(path, "has no image: specify one")
-    return found
+    return env_files.with_secrets(found, service)
 
 
 def _closed_for_proxy(

@@ -3,7 +3,7 @@
 Errors name the field and the secret, but never include the secret's content.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Container
 
 from warren.core.tasks import secret_variables
 from warren.model import containers
@@ -31,6 +31,13 @@ def check_service(spec: ServiceSpec, read: Callable[[FileKey], bytes | None]) ->
             value = read(references.key_of(each))
             if value is not None and (error := secret_variables.value_error(each.env, value)):
                 raise InvalidInput(f"secret {each.name} {error}", path=path)
+
+
+def check_run(job: ServiceSpec, variables: Container[str]) -> None:
+    """Raises InvalidInput if a secret would replace one of the variables that a run sets."""
+    for each in job.secrets:
+        if each.env and each.env in variables:
+            raise InvalidInput(f"is already set by secret {each.name}", path=f"env.{each.env}")
 
 
 def check_secret(state: ClusterState, name: str, value: bytes) -> None:

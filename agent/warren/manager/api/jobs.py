@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from warren.api import convert, status, warren_pb2
 from warren.core.jobs import runs, views
 from warren.core.plans import actions
-from warren.core.specs import file_references
+from warren.core.specs import file_references, secret_variable_specs
 from warren.manager import time_slices
 from warren.manager.api import watches
 from warren.manager.api.action_plans import execute_planned
@@ -56,6 +56,7 @@ class JobsApi:
                 return self._intent(state, target, None)
             options.as_first_attempt().require_version(service.version, f"job {request.service}")
             file_references.require(state, service.spec, f"job {request.service}")
+            secret_variable_specs.check_run(service.spec, command.env)
             return self._intent(_simulate(state, command), target, command, "started")
 
         return await execute_planned(
