@@ -1,5 +1,6 @@
 ---
-# Requires a memory limit and a CPU limit for every container. `params` lists the services that are exempt.
+# Requires a memory limit and a CPU limit for every container.
+# `params` lists the services that are exempt, which only operators can then change.
 admission_policies:
   - name: limits-required
     kinds: [service]

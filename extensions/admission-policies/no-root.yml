@@ -1,6 +1,6 @@
 ---
 # Requires a numeric user ID other than 0 for every container. A name could stand for root in the image.
-# `params` lists the services that are exempt.
+# `params` lists the services that are exempt, which only operators can then change.
 admission_policies:
   - name: no-root
     kinds: [service]

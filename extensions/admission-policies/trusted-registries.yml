@@ -1,6 +1,6 @@
 ---
 # Allows only images from the registries in `params`. An item may include a path, such as registry.example/shop.
-# Images are compared as they are written, so docker.io admits docker.io/library/nginx but not nginx.
+# Images are compared by their full names, so docker.io/library admits nginx.
 # An image from `warren image push` can have any name, so it is allowed only if `params` has the item "pushed".
 admission_policies:
   - name: trusted-registries

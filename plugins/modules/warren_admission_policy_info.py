@@ -50,6 +50,8 @@ policies:
     - The matching policies. Empty if there is no policy with that name.
     - C(violations) has up to 100 objects. C(webhook_problem) says why the last call of the policy's
       webhook failed.
+    - C(changed_verdicts) has up to 100 objects that pass the rule either only as written, which is
+      how version 0.3.0 evaluated them, or only with the settings in effect.
   returned: success
   type: list
   elements: dict
@@ -65,6 +67,7 @@ policies:
       webhook_problem: ""
       violations:
         - {kind: service, name: web, reason: set user}
+      changed_verdicts: []
       owner: ""
       expected_version: 1204
 duration:

@@ -47,6 +47,14 @@ COSTLY: dict[str, Callable[[int], tuple[str, list[str]]]] = {
     "nested loops": lambda n: (MANY.format(MANY.format("a.size()+1>0&&a!=''")), ["a"] * n),
     "patterns": lambda n: (MANY.format("!a.matches('(?i)^[^x]{50}.{9}\\\\S$')"), ["a"] * n),
     "Unicode classes": lambda n: (MANY.format("!a.matches('(?i)\\\\pL')"), ["1"] * n),
+    "classes": lambda n: (
+        MANY.format("!a.matches('x[A-Za-z0-9]{36}|y[\\\\w-]{10,48}')"),
+        ["a"] * n,
+    ),
+    "uneven items": lambda n: (
+        MANY.format(MANY.format("!a.contains(b+'c')")),
+        ["a" * (2 ** (number % 12)) for number in range(n)],
+    ),
     "a long text": lambda n: (MANY.format("!a.matches('[ab]*a[ab]{30}c')"), [_noise(n)]),
     "searches": lambda n: (MANY.format("a.lastIndexOf(a.substring(a.size()/2)+'b')<0"), ["a" * n]),
     "replace": lambda n: (MANY.format("a.replace('a',a)!=''"), ["a" * n]),

@@ -38,6 +38,7 @@ FIELDS_SINCE: Mapping[tuple[str, str], int] = {
     ("RestartServiceRequest", "exited_only"): 7,
     ("ReleaseVolumeRequest", "copy"): 7,
     ("DeleteNodeRequest", "followed_by"): 7,
+    ("ApplyDeclarationRequest", "try_policies"): 7,
     ("CreateTokenRequest", "not_after"): 7,
     ("IssueOperatorCertificateRequest", "not_after"): 7,
 }

@@ -12106,19 +12106,23 @@ class AdmissionPolicyView(_message.Message):
 
     POLICY_FIELD_NUMBER: _builtins.int
     VIOLATIONS_FIELD_NUMBER: _builtins.int
+    CHANGED_VERDICTS_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def policy(self) -> Global___AdmissionPolicy: ...
     @_builtins.property
     def violations(self) -> _containers.RepeatedCompositeFieldContainer[Global___Violation]: ...
+    @_builtins.property
+    def changed_verdicts(self) -> _containers.RepeatedCompositeFieldContainer[Global___Violation]: ...
     def __init__(
         self,
         *,
         policy: Global___AdmissionPolicy | None = ...,
         violations: _abc.Iterable[Global___Violation] | None = ...,
+        changed_verdicts: _abc.Iterable[Global___Violation] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["policy", b"policy"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["policy", b"policy", "violations", b"violations"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed_verdicts", b"changed_verdicts", "policy", b"policy", "violations", b"violations"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -17810,21 +17814,25 @@ class ReleaseVolumeResponse(_message.Message):
     CHANGED_FIELD_NUMBER: _builtins.int
     BEFORE_FIELD_NUMBER: _builtins.int
     AFTER_FIELD_NUMBER: _builtins.int
+    WARNINGS_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def before(self) -> Global___Volume: ...
     @_builtins.property
     def after(self) -> Global___Volume: ...
+    @_builtins.property
+    def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         changed: _builtins.bool = ...,
         before: Global___Volume | None = ...,
         after: Global___Volume | None = ...,
+        warnings: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19125,6 +19133,7 @@ class ApplyDeclarationRequest(_message.Message):
     LEASE_FIELD_NUMBER: _builtins.int
     CUSTOM_RESOURCE_DEFINITIONS_FIELD_NUMBER: _builtins.int
     CUSTOM_RESOURCES_FIELD_NUMBER: _builtins.int
+    TRY_POLICIES_FIELD_NUMBER: _builtins.int
     owner: _builtins.str
     prune: _builtins.bool
     prune_volumes: _builtins.bool
@@ -19133,6 +19142,8 @@ class ApplyDeclarationRequest(_message.Message):
     dry_run: _builtins.bool
     prune_keys: _builtins.bool
     forget_keys: _builtins.bool
+    try_policies: _builtins.bool
+    """Makes the call a dry run in which a deployer may change the rules of admission policies."""
     @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplySecretRequest]: ...
     @_builtins.property
@@ -19182,10 +19193,11 @@ class ApplyDeclarationRequest(_message.Message):
         lease: Global___LeaseClaim | None = ...,
         custom_resource_definitions: _abc.Iterable[Global___ApplyCustomResourceDefinitionRequest] | None = ...,
         custom_resources: _abc.Iterable[Global___ApplyCustomResourceRequest] | None = ...,
+        try_policies: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "cluster", b"cluster", "lease", b"lease"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "admission_policies", b"admission_policies", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "imports", b"imports", "lease", b"lease", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "take_over", b"take_over", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "admission_policies", b"admission_policies", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "imports", b"imports", "lease", b"lease", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "take_over", b"take_over", "try_policies", b"try_policies", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015

@@ -68,6 +68,7 @@ class Admission:
     """The admission of one API call, across all attempts to decide it."""
 
     user: str
+    role: str
     calls: Sequence[WebhookCall] = ()
     verdicts: Sequence[WebhookVerdict] = ()
     """The verdicts for `calls`. They stay valid while a decision leads to the same calls."""
@@ -89,7 +90,7 @@ class Admission:
             if problem := holds.label_problem(state, subject.before, subject.after):
                 binding = (each for each in policies if "service" in each.kinds)
                 found += [findings.violation(each, subject, problem) for each in binding]
-            evaluation = Evaluation(subject, self.user)
+            evaluation = Evaluation(subject, self.user, self.role)
             for policy in policies:
                 await slicer.checkpoint()
                 if subject.kind not in policy.kinds:
@@ -98,7 +99,7 @@ class Admission:
                     selected[policy.name] += [subject] if evaluation.is_selected(policy) else []
                 elif reason := evaluation.reason(policy):
                     await slicer.checkpoint()
-                    found.append(evaluation.finding(policy, reason))
+                    found += filter(None, [evaluation.finding(policy, reason)])
         if not webhooks or not any(selected.values()) or any(each.denies for each in found):
             return found
         asked = [each for each in policies if each.webhook is not None]
@@ -112,7 +113,7 @@ class Admission:
 
 
 async def violations(
-    state: ClusterState, policies: Sequence[AdmissionPolicySpec]
+    state: ClusterState, policies: Sequence[AdmissionPolicySpec], *, as_written: bool = False
 ) -> dict[str, list[Violation]]:
     """Returns the stored objects that violate each policy's rule. No webhook is called."""
     found: dict[str, list[Violation]] = {each.name: [] for each in policies}
@@ -124,7 +125,8 @@ async def violations(
     ruled = [each for each in policies if each.require and not rules.depends_on_user(each)]
     slicer = TimeSlicer()
     for subject in subjects.existing(state, tuple({k for each in ruled for k in each.kinds})):
-        evaluation, kind, name = rules.Evaluation(subject), subject.kind, subject.after.name
+        evaluation = rules.Evaluation(subject, as_written=as_written)
+        kind, name = subject.kind, subject.after.name
         for policy in ruled:
             await slicer.checkpoint()
             if kind in policy.kinds and (reason := evaluation.reason(policy)):

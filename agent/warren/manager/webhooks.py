@@ -41,6 +41,7 @@ class WebhookCaller:
         calls: Sequence[WebhookCall],
         *,
         user: str,
+        role: str = "",
         owner: str = "",
         dry_run: bool,
     ) -> tuple[WebhookVerdict, ...]:
@@ -56,7 +57,7 @@ class WebhookCaller:
                 return WebhookVerdict(policy=call.policy)
             changes = await map_sliced(webhooks.encode_change, call.changes)
             body = webhooks.encode_request(
-                call.policy, changes, user=user, owner=owner, dry_run=dry_run
+                call.policy, changes, user=user, role=role, owner=owner, dry_run=dry_run
             )
             began = time.monotonic()
             verdict = webhooks.verdict_of(call, await self._post(state, call, body))

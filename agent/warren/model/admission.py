@@ -4,14 +4,20 @@ The log stores only their text. The leader evaluates them before it proposes a c
 never need to agree on the result.
 """
 
+import re
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum
 from typing import Annotated
 
 from warren.model.constraints import DNS_LABEL, ONE_LINE, ONE_OR_MORE, MaxSize
+from warren.model.custom_resources import CustomResourceSpec
 from warren.model.provenance import Provenance
+from warren.model.routes import NamedRoute
+from warren.model.services import ServiceSpec
 from warren.model.views import Change
+from warren.model.volumes import VolumeSpec
 from warren.model.webhooks import Webhook
 
 POLICIES_MAX = 200
@@ -22,6 +28,16 @@ ADMISSION_PREFIX = "admission policy "
 """The start of every denial and warning. Clients rely on it."""
 
 Expression = Annotated[str, MaxSize(EXPRESSION_BYTES_MAX)]
+Spec = ServiceSpec | NamedRoute | VolumeSpec | CustomResourceSpec
+"""An object that policies apply to."""
+BUILT_IN_KINDS: Mapping[str, type] = {
+    "service": ServiceSpec,
+    "route": NamedRoute,
+    "volume": VolumeSpec,
+}
+_EXEMPTION = re.compile(
+    r"(?:^|&&)\s*!\s*\(\s*(?:service|object)\.name\s+in\s+params\s*\)\s*(?:&&|$)"
+)
 
 
 class AdmissionAction(Enum):
@@ -48,6 +64,12 @@ class AdmissionPolicySpec:
     """The reason that users get if `require` is false. The default is the expression."""
     action: AdmissionAction = AdmissionAction.DENY
     webhook: Webhook | None = None
+
+    @property
+    def exempt_services(self) -> tuple[str, ...]:
+        """The `params`, if `when` requires `!(service.name in params)`."""
+        denies_services = self.action is AdmissionAction.DENY and "service" in self.kinds
+        return self.params if denies_services and _EXEMPTION.search(self.when) else ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -95,3 +117,5 @@ class AdmissionPolicyView:
     policy: AdmissionPolicy
     violations: tuple[Violation, ...] = ()
     """The violations, if they were requested. Webhooks are not asked about existing objects."""
+    changed_verdicts: tuple[Violation, ...] = ()
+    """The objects for which the rule had the opposite result while it saw specs as written."""

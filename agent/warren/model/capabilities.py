@@ -18,7 +18,7 @@ _OTHERS = (
     *("SYS_MODULE", "SYS_NICE", "SYS_PACCT", "SYS_PTRACE", "SYS_RAWIO", "SYS_RESOURCE"),
     *("SYS_TIME", "SYS_TTY_CONFIG", "WAKE_ALARM"),
 )
-_KNOWN = frozenset((ALL, *USUAL, *_OTHERS))
+KNOWN = frozenset((ALL, *USUAL, *_OTHERS))
 
 
 def name(text: str) -> str:
@@ -28,8 +28,8 @@ def name(text: str) -> str:
 
 def refusal(text: str) -> str | None:
     """Returns an error message with a suggestion, or None if `text` is a capability."""
-    if name(text) in _KNOWN:
+    if name(text) in KNOWN:
         return None
-    close = get_close_matches(name(text), sorted(_KNOWN), n=1)
+    close = get_close_matches(name(text), sorted(KNOWN), n=1)
     hint = f"did you mean {close[0]}?" if close else "use a name such as NET_ADMIN, or ALL"
     return f"{text!r} is not a capability ({hint})"

@@ -18,6 +18,8 @@ INBOUND_PORT = 15006
 """The port on which a task's proxy accepts mutual TLS, for all ports of its service."""
 OUTBOUND_PORTS = range(15100, 16000)
 """The loopback ports on which a task's proxy accepts the task's calls, one for each called port."""
+HTTP_TIMEOUT = timedelta(seconds=60)
+"""The timeout of an http port whose traffic policy sets none."""
 CALLER_HEADER = "Warren-Caller"
 """The request header in which the application receives the name of the calling service."""
 

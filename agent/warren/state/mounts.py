@@ -48,6 +48,13 @@ def is_slot_volume(mount: MountSpec, name: str) -> bool:
     return source == mount.source and slot.isdecimal() and not slot.startswith("0")
 
 
+def provides(mount: MountSpec, name: str) -> bool:
+    """Returns True if the mount gives this volume to some task."""
+    if mount.per_slot:
+        return is_slot_volume(mount, name)
+    return mount.type is MountKind.VOLUME and mount.source == name
+
+
 def writable_volumes(template: TaskTemplate) -> frozenset[str]:
     """Returns the names of the volumes that a task with this template can write to."""
     return frozenset(mount.source for mount in volume_mounts(template) if not mount.read_only)

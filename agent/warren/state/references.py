@@ -133,12 +133,24 @@ def users(state: ClusterState, kind: FileKind, name: str) -> tuple[str, ...]:
     return tuple(sorted(found))
 
 
+def policy_users(state: ClusterState) -> Mapping[tuple[FileKind, str], tuple[str, ...]]:
+    """Returns the admission policies whose webhooks trust each config.
+
+    They are not among the `users`, because the log of an earlier release may remove such a config.
+    """
+    found: defaultdict[tuple[FileKind, str], tuple[str, ...]] = defaultdict(tuple)
+    for name, policy in sorted(state.admission_policies.items()):
+        if (webhook := policy.spec.webhook) is not None and webhook.ca_config:
+            found[FileKind.CONFIG, webhook.ca_config] += (f"admission policy {name}",)
+    return dict(found)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FileUses:
     """The users of all secrets and configs in a state, computed once for queries about many."""
 
     by_name: Mapping[tuple[FileKind, str], frozenset[str]]
-    """The services that need each secret or config, as `users` defines it."""
+    """The `users` and `policy_users` of each secret or config."""
     by_key: Mapping[FileKey, frozenset[str]]
     """The services that use each version in their spec, a retained revision, or a live task."""
 
@@ -168,6 +180,8 @@ def uses(state: ClusterState) -> FileUses:
     for name, users in routes.users_of_secrets(state).items():
         by_name[FileKind.SECRET, name] |= users
         by_key[_newest_key(state, name)] |= users
+    for what, policies in policy_users(state).items():
+        by_name[what].update(policies)
     return FileUses(
         by_name={what: frozenset(names) for what, names in by_name.items()},
         by_key={key: frozenset(names) for key, names in by_key.items()},

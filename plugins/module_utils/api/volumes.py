@@ -113,6 +113,7 @@ def released(module: WarrenModule) -> dict[str, Any]:
             copy=params["copy"] or "",
             expected_version=params["expected_version"],
             dry_run=module.check_mode,
+            warn=module.warn,
         )
         diff = {
             "before": f"node: {before.node_name or '(none)'}\n",

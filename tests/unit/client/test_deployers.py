@@ -137,10 +137,7 @@ def test_what_a_webhook_depends_on_cannot_be_changed(
             lambda: deployer.roll_back_service("hook"),
             lambda: deployer.stop_task("hook.1"),
         ],
-        "change config ca": [
-            lambda: apply(deployer, configs=[{"name": "ca", "content": "2"}]),
-            lambda: deployer.delete_config("ca"),
-        ],
+        "change config ca": [lambda: apply(deployer, configs=[{"name": "ca", "content": "2"}])],
         "change config code": [lambda: apply(deployer, configs=[{"name": "code", "content": "2"}])],
         "change secret key": [lambda: apply(deployer, secrets=[{"name": "key", "value": "2"}])],
         "change volume rules": [

@@ -74,8 +74,8 @@ def test_all_webhooks_are_called_at_once_with_all_changes(
     assert two.requests == [{**request, "policy": "two"}]
     assert (request["protocol"], request["user"], request["dry_run"]) == (1, "root", False)
     assert (changes["web"]["before"]["image"], changes["web"]["after"]["image"]) == (
-        "web:1",
-        "web:2",
+        "docker.io/library/web:1",
+        "docker.io/library/web:2",
     )
     assert changes["api"]["before"] is None
     assert "b0b" not in json.dumps(request)
@@ -170,7 +170,12 @@ def test_the_documented_exchange_is_that_of_the_example() -> None:
     request, response = (json.loads(part.split("```")[0]) for part in page.split("```json")[1:])
     changes = tuple(WebhookChange(**each) for each in request["changes"])
     sent = webhooks.encode_request(
-        request["policy"], map(webhooks.encode_change, changes), user="ci", owner="", dry_run=False
+        request["policy"],
+        map(webhooks.encode_change, changes),
+        user="ci",
+        role="deployer",
+        owner="",
+        dry_run=False,
     )
     call = WebhookCall(policy=request["policy"], webhook=Webhook(), changes=changes)
 

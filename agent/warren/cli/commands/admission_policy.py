@@ -8,9 +8,9 @@ from warren.cli import common, deploy, resources
 from warren.cli.commands import service
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
-from warren.model import kinds
-from warren.model.admission import ADMISSION_PREFIX, AdmissionPolicyView
-from warren.model.errors import FailedPrecondition
+from warren.model import kinds, manifest
+from warren.model.admission import ADMISSION_PREFIX, AdmissionPolicy, AdmissionPolicyView
+from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.manifest import parse_admission_policy
 
 HEADERS = ("NAME", "KINDS", "ACTION", "CHECK", "PROBLEM")
@@ -24,9 +24,10 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     group.add_ls(resources.table(kinds.ADMISSION_POLICY, HEADERS, _row))
     group.add_inspect(about=", with the resources that violate them", violations=True)
     summary = "list the existing resources that violate a policy"
-    listing.add_options(
-        common.add_command(group.commands, shared, "violations", summary, violations)
-    )
+    parser = common.add_command(group.commands, shared, "violations", summary, violations)
+    more = "list the resources whose verdict differs between the settings in effect and as written"
+    parser.add_argument("--changed", action="store_true", help=more)
+    listing.add_options(parser)
     summary = "create a policy with a rule; declare a webhook with warren apply"
     group.add_writes(write, _add_spec_options, create=summary)
     group.add_rm()
@@ -41,11 +42,16 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--kind", dest="kinds", action="append", metavar="KIND", help=more)
     parser.add_argument("--when", metavar="CEL", help="expression that selects the resources")
     parser.add_argument("--require", metavar="CEL", help="expression that must be true")
-    more = "item of the list params in the expressions (repeatable); '' clears the list"
+    more = "item of the list params (repeatable); replaces the whole list, and '' clears it"
     parser.add_argument("--param", dest="params", action="append", metavar="VALUE", help=more)
+    for verb, more in (("add", "add an item to"), ("rm", "remove an item from")):
+        more = f"{more} the list params (repeatable)"
+        parser.add_argument(f"--param-{verb}", action="append", metavar="VALUE", help=more)
     parser.add_argument("--message", metavar="TEXT", help="reason that users get for a violation")
     more = "what happens to a change that violates the policy (default: deny)"
     parser.add_argument("--action", choices=("deny", "warn"), help=more)
+    more = "whether a change is denied (fail) or admitted (ignore) while the webhook fails"
+    parser.add_argument("--failure-policy", choices=("fail", "ignore"), help=more)
 
 
 def _row(view: AdmissionPolicyView) -> tuple[str, ...]:
@@ -60,7 +66,14 @@ def violations(options: Options) -> int:
     """Lists the existing objects that violate a rule."""
     with common.client(options) as client:
         views = client.list_admission_policies(violations=True)
-    rows = [(v.policy, v.kind, v.name, v.reason) for view in views for v in view.violations]
+    changed = [each for view in views for each in view.changed_verdicts]
+    found = changed if options.changed else [each for view in views for each in view.violations]
+    if changed and not options.changed:
+        names = ", ".join(dict.fromkeys(each.policy for each in changed))
+        common.print_stderr(
+            f"some verdicts of {names} differ from those of 0.3.0; --changed lists them"
+        )
+    rows = [(each.policy, each.kind, each.name, each.reason) for each in found]
     data = [dict(zip(map(str.lower, VIOLATION_HEADERS), row, strict=True)) for row in rows]
     return listing.show(options, data, VIOLATION_HEADERS, rows)
 
@@ -68,9 +81,13 @@ def violations(options: Options) -> int:
 def write(options: Options) -> int:
     """Creates a policy, or changes the fields that the options specify."""
     kind, name = kinds.ADMISSION_POLICY, options.name
-    spec, fields = parse_admission_policy(_manifest(options, name))
+    given = _manifest(options, name)
+    spec, fields = parse_admission_policy(given)
     with common.client(options) as client:
         version = resources.expected_version(options, client, kind, name)
+        if options.param_add or options.param_rm or options.failure_policy:
+            stored = client.get_admission_policy(name).policy if version else None
+            spec, fields = parse_admission_policy(_edited(options, given, stored))
         applied = client.apply_admission_policy(
             spec, fields, expected_version=version, dry_run=options.dry_run
         )
@@ -90,7 +107,7 @@ def evaluate(options: Options) -> int:
     data: dict[str, list[str]] = {"denials": [], "warnings": [], "violations": [], "objects": []}
     try:
         with common.client(options) as client:
-            applied = client.apply_declaration(declaration, dry_run=True, foresee=True)
+            applied = client.try_policies(declaration)
     except FailedPrecondition as error:
         if not error.message.startswith(ADMISSION_PREFIX):
             raise
@@ -107,6 +124,24 @@ def evaluate(options: Options) -> int:
     else:
         common.show_data(options, data)
     return 1 if data["denials"] else 0
+
+
+def _edited(
+    options: Options, given: dict[str, Any], policy: AdmissionPolicy | None
+) -> dict[str, Any]:
+    """Returns the manifest with the keys of which the options change only a part."""
+    stored = policy.spec if policy is not None else None
+    params = [*given.get("params", stored.params if stored else ()), *(options.param_add or ())]
+    for missing in (each for each in options.param_rm or () if each not in params):
+        raise InvalidInput(f"{missing!r} is not in params", path="--param-rm")
+    kept = [each for each in dict.fromkeys(params) if each not in (options.param_rm or ())]
+    edited = {**given, "params": kept}
+    if options.failure_policy:
+        if stored is None or stored.webhook is None:
+            raise InvalidInput(f"{given['name']} has no webhook", path="--failure-policy")
+        webhook = manifest.to_dict(stored.webhook, omit_defaults=True)
+        edited["webhook"] = {**webhook, "failure_policy": options.failure_policy}
+    return edited
 
 
 def _manifest(options: Options, name: str) -> dict[str, Any]:

@@ -190,7 +190,11 @@ def release(options: Options) -> int:
     name = options.name
     with common.client(options) as client:
         before, after = client.release_volume(
-            name, options.node, copy=options.copy, dry_run=options.dry_run
+            name,
+            options.node,
+            copy=options.copy,
+            dry_run=options.dry_run,
+            warn=common.print_stderr,
         )
     where = (
         (f"assigned to {after.node_name}")

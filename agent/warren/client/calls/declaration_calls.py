@@ -12,7 +12,7 @@ from warren.client.calls.rpc import RpcCalls
 from warren.client.dry_run import dry_runs
 from warren.model import update_overrides
 from warren.model.declarations import Declaration, Declared, Ownership
-from warren.model.errors import NotFound, Unsupported
+from warren.model.errors import NotFound, PermissionDenied, Unsupported
 from warren.model.leases import LeaseClaim
 from warren.model.services import ServiceSpec
 from warren.model.views import ClusterView, ServiceApplied, ServiceView
@@ -83,6 +83,17 @@ class DeclarationCalls(RpcCalls):
                 raise
             return self._apply_one_by_one(declaration.services, dry_run=dry_run, foresee=foresee)
         return convert.from_message(response, DeclarationApplied)
+
+    def try_policies(self, declaration: Declaration) -> DeclarationApplied:
+        """Makes a dry run that may change the rules of admission policies, also for a deployer."""
+        try:
+            return self.apply_declaration(declaration, dry_run=True, foresee=True)
+        except PermissionDenied:
+            if not declaration.admission_policies:
+                raise
+        request = request_of(declaration, Ownership(), dry_run=True, foresee=True)
+        request.try_policies = True
+        return convert.from_message(self._call("ApplyDeclaration", request), DeclarationApplied)
 
     def _apply_with_stored_overrides(
         self, declaration: Declaration, ownership: Ownership, *, dry_run: bool, foresee: bool

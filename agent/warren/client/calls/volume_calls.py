@@ -1,6 +1,6 @@
 """The `Client` methods for volumes."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 
 from warren.api import convert
@@ -91,12 +91,13 @@ class VolumeCalls(RpcCalls):
         copy: str = "",
         expected_version: int = 0,
         dry_run: bool = False,
+        warn: Callable[[str], object] = lambda _: None,
     ) -> tuple[Volume, Volume]:
         """Unpins a volume from its node, and returns the volume before and after.
 
         Without `node`, it starts empty wherever it is next needed. With `node`, it uses the data on
         that node, or the copy there whose ID is `copy`. The old data is not moved or deleted.
-        Raises FailedPrecondition if tasks are using the volume.
+        Raises FailedPrecondition if tasks are using the volume. `warn` gets each warning.
         """
         response = self._send(
             "ReleaseVolume",
@@ -106,5 +107,7 @@ class VolumeCalls(RpcCalls):
             expected_version=expected_version,
             dry_run=dry_run,
         )
+        for line in response.warnings:
+            warn(line)
         before, after = response.before, response.after
         return convert.from_message(before, Volume), convert.from_message(after, Volume)

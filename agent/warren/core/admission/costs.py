@@ -2,16 +2,20 @@
 
 The library limits only the iterations of loops, and nothing can interrupt it. A regular expression
 or a chain of `replace` calls could hold up the manager for minutes. The estimate depends only on
-the expression and on the sizes in the object, so every manager reaches the same result.
+the expression and on the object, so every manager reaches the same result.
+
+A first estimate charges every iteration for the largest item, and is cached by the sizes that it
+reads. Only if that exceeds the limit does a second one look at the items themselves.
 
 A unit of cost is less than half a nanosecond, as `tests/bench/extensions_admission.py` shows.
 """
 
 import re
-from collections import defaultdict
+import sys
+from abc import ABC, abstractmethod
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from typing import Any
 
 from warren.core.admission.syntax import Call, Collection, Constant, Loop, Name, Node, Select
@@ -20,6 +24,9 @@ COST_MAX = 40_000_000
 """The limit for one expression. A policy has two."""
 ITERATIONS_MAX = 10_000
 """The library's limit for the iterations of all loops in an expression."""
+
+_VISITS_MAX = 4_000
+"""The number of nodes after which the second estimate gives up, because it takes time itself."""
 
 _NODE, _ITERATION, _BYTE = 200, 500, 10
 _VALUE_WEIGHT = 100
@@ -67,6 +74,7 @@ class Measurements(dict[_Quantity, int]):
     def __init__(self, value_of: Callable[[str], Any]) -> None:
         self._value_of = value_of
         self._values: dict[Path, list[Any]] = {}
+        self._bounds: dict[str, _Values] = {}
 
     def __missing__(self, quantity: _Quantity) -> int:
         """Returns the largest value, rounded up so that similar objects share an estimate."""
@@ -76,6 +84,12 @@ class Measurements(dict[_Quantity, int]):
         shift = max(exact.bit_length() - 2, 0)
         found = self[quantity] = -(-exact >> shift) << shift
         return found
+
+    def bound(self, variable: str) -> "_Values":
+        """Returns the bound for a variable that knows each of its parts."""
+        if variable not in self._bounds:
+            self._bounds[variable] = _Values(self._at((variable,)))
+        return self._bounds[variable]
 
     def _at(self, path: Path) -> list[Any]:
         if path not in self._values:
@@ -100,94 +114,186 @@ class Estimator:
             lambda values: self._estimate(dict(zip(self._quantities, values, strict=True)))
         )
 
-    def cost(self, measurements: Measurements) -> int:
-        """Returns the most that the expression can cost for variables of these sizes."""
-        return self._cached(tuple(map(measurements.__getitem__, self._quantities)))
+    def is_affordable(self, measurements: Measurements) -> bool:
+        """Returns whether the expression stays within the limit for these variables."""
+        if self._cached(tuple(map(measurements.__getitem__, self._quantities))) <= COST_MAX:
+            return True
+        names = {name: measurements.bound(name) for name in self._variables}
+        return _Walk(_VISITS_MAX).cost(self._tree, names, 1)[0] <= COST_MAX
 
     def _estimate(self, quantities: Mapping[_Quantity, int]) -> int:
         names = {name: _Input((name,), quantities) for name in self._variables}
-        return _cost(self._tree, names, 1)[0]
+        return _Walk(sys.maxsize).cost(self._tree, names, 1)[0]
 
 
-@dataclass(frozen=True, slots=True)
-class _Computed:
-    """An upper bound for a value that the expression computes."""
+class _Size(ABC):
+    """An upper bound for a value."""
 
     length: int
     """The number of bytes of a string, or of items in a list or map."""
     weight: int
     """The size of the value with everything in it, in bytes."""
-    item: "_Size | None" = None
 
-    def at(self, _step: str) -> "_Size":
+    @abstractmethod
+    def at(self, step: str, /) -> "_Size":
+        """Returns the bound for a part."""
+
+    def indexed(self, _key: "_Size", /) -> "_Size":
+        """Returns the bound for the item that the key selects."""
+        return self.at(_ITEMS)
+
+    def groups(self) -> "Sequence[tuple[int, _Size]]":
+        """Returns the bounds for the variable of a loop, each with its number of iterations."""
+        return [(self.length, self.at(_KEYS))]
+
+
+class _Computed(_Size):
+    """A value that the expression computes."""
+
+    def __init__(self, length: int, weight: int, item: _Size | None = None) -> None:
+        self.length, self.weight, self._item = length, weight, item
+
+    def at(self, _step: str) -> _Size:
         """Returns the bound for a part, which is never larger than the whole."""
-        return self.item or _Computed(self.weight, self.weight)
+        return self._item or _Computed(self.weight, self.weight)
 
 
-@dataclass(frozen=True, slots=True)
-class _Input:
-    """An upper bound for a variable, or a part of one."""
+class _Either(_Size):
+    """Any one of several values."""
 
-    path: Path
-    quantities: Mapping[_Quantity, int]
+    def __init__(self, sizes: Sequence[_Size]) -> None:
+        self.length = max(each.length for each in sizes)
+        self.weight = max(each.weight for each in sizes)
+        self._sizes = sizes
+        self._parts: dict[str, _Size] = {}
+
+    def at(self, step: str) -> _Size:
+        if step not in self._parts:  # Unions of unions would otherwise take exponential time.
+            self._parts[step] = _union([each.at(step) for each in self._sizes]) or _SCALAR
+        return self._parts[step]
+
+
+class _Input(_Size):
+    """A variable or a part of one, of which only the largest sizes are known."""
+
+    def __init__(self, path: Path, quantities: Mapping[_Quantity, int]) -> None:
+        self._path, self._quantities = path, quantities
 
     @property
-    def length(self) -> int:
-        return self.quantities[self.path, "length"]
+    def length(self) -> int:  # type: ignore[override]
+        return self._quantities[self._path, "length"]
 
     @property
-    def weight(self) -> int:
-        return self.quantities[self.path, "weight"]
+    def weight(self) -> int:  # type: ignore[override]
+        return self._quantities[self._path, "weight"]
 
-    def at(self, step: str) -> "_Size":
-        return _Input((*self.path, step), self.quantities)
+    def at(self, step: str) -> _Size:
+        return _Input((*self._path, step), self._quantities)
 
 
-_Size = _Computed | _Input
+class _Values(_Size):
+    """A part of a variable that is one of these values."""
+
+    def __init__(self, values: Sequence[Any]) -> None:
+        self._values = values
+        self._parts: dict[str | _Size, _Size] = {}
+        self.length = max(map(_length, values), default=0)
+
+    @cached_property
+    def weight(self) -> int:  # type: ignore[override]
+        return max(map(_weight, self._values), default=0)
+
+    def at(self, step: str) -> _Size:
+        if step not in self._parts:
+            self._parts[step] = _Values([part for v in self._values for part in _step(v, step)])
+        return self._parts[step]
+
+    def indexed(self, key: _Size) -> _Size:
+        if not isinstance(key, _Values) or not all(isinstance(v, dict) for v in self._values):
+            return self.at(_ITEMS)
+        if key not in self._parts:
+            keys = {each for each in key._values if isinstance(each, str)}
+            self._parts[key] = _Values([v[k] for v in self._values for k in keys & v.keys()])
+        return self._parts[key]
+
+    def groups(self) -> Sequence[tuple[int, _Size]]:
+        return self._groups
+
+    @cached_property
+    def _groups(self) -> Sequence[tuple[int, _Size]]:
+        """Groups the items whose sizes differ by less than a factor of two."""
+        items: defaultdict[int, list[Any]] = defaultdict(list)
+        most: Counter[int] = Counter()
+        for value in self._values:
+            counts: Counter[int] = Counter()
+            for key, item in zip(_step(value, _KEYS), _step(value, _ITEMS), strict=True):
+                group = (_VALUE_WEIGHT // 4 + _weight(item)).bit_length()
+                items[group].append(key)
+                counts[group] += 1
+            most |= counts
+        return [(most[group], _Values(found)) for group, found in items.items()]
+
+
 _SCALAR = _Computed(0, 0)
 
 
-def _cost(node: Node, names: Mapping[str, _Size], runs: int) -> tuple[int, _Size]:
-    """Returns the cost of evaluating the node `runs` times, and the bound for its value."""
-    match node:
-        case Constant():
-            return runs * _NODE, _Computed(len(node.text), len(node.text))
-        case Name():
-            return runs * _NODE, names.get(node.name, _SCALAR)
-        case Select():
-            cost, size = _select(node, names, runs)
-            return cost + runs * size.length, size  # The library may copy a string.
-        case Collection():
-            cost, items = _costs(node.items, names, runs)
-            weight = sum(each.weight + _VALUE_WEIGHT for each in items)
-            return cost + runs * _NODE * (len(items) + 1), _Computed(
-                len(items), weight, _union(items)
-            )
-        case Call():
-            cost, arguments = _costs(node.arguments, names, runs)
-            own, size = _call(node, arguments)
-            return cost + runs * (_NODE + own), size
-        case Loop():
-            cost, over = _cost(node.over, names, runs)
-            iterations = min(runs * over.length, ITERATIONS_MAX)
-            inner = {**names, node.variable: over.at(_KEYS), node.accumulator: _SCALAR}
-            steps, step = _cost(node.step, inner, iterations)
-            size = _Computed(step.length * over.length, step.weight * over.length, step.at(_ITEMS))
-            # A loop over a map lists all keys first, even if it ends at the first one.
-            return cost + runs * over.length * _NODE + iterations * _ITERATION + steps, size
+class _Walk:
+    """One estimate, which visits at most this many nodes."""
 
+    def __init__(self, visits: int) -> None:
+        self._remaining = visits
 
-def _select(node: Select, names: Mapping[str, _Size], runs: int) -> tuple[int, _Size]:
-    inner = node.operand
-    cost, size = (
-        _select(inner, names, runs) if isinstance(inner, Select) else _cost(inner, names, runs)
-    )
-    return cost + runs * 2 * _NODE, size.at(node.field)
+    def cost(self, node: Node, names: Mapping[str, _Size], runs: int) -> tuple[int, _Size]:
+        """Returns the cost of evaluating the node `runs` times, and the bound for its value."""
+        self._remaining -= 1
+        if self._remaining < 0:
+            return COST_MAX + 1, _SCALAR
+        match node:
+            case Constant():
+                return runs * _NODE, _Computed(len(node.text), len(node.text))
+            case Name():
+                return runs * _NODE, names.get(node.name, _SCALAR)
+            case Select():
+                cost, size = self._select(node, names, runs)
+                return cost + runs * size.length, size  # The library may copy a string.
+            case Collection():
+                cost, items = self._costs(node.items, names, runs)
+                weight = sum(each.weight + _VALUE_WEIGHT for each in items)
+                size = _Computed(len(items), weight, _union(items))
+                return cost + runs * _NODE * (len(items) + 1), size
+            case Call():
+                cost, arguments = self._costs(node.arguments, names, runs)
+                own, size = _call(node, arguments)
+                return cost + runs * (_NODE + own), size
+            case Loop():
+                return self._loop(node, names, runs)
 
+    def _loop(self, node: Loop, names: Mapping[str, _Size], runs: int) -> tuple[int, _Size]:
+        cost, over = self.cost(node.over, names, runs)
+        # A loop over a map lists all keys first, even if it ends at the first one.
+        cost += runs * over.length * _NODE
+        length, weight, items = 0, 0, []
+        for count, variable in over.groups():
+            iterations = min(runs * count, ITERATIONS_MAX)
+            inner = {**names, node.variable: variable, node.accumulator: _SCALAR}
+            steps, step = self.cost(node.step, inner, iterations)
+            cost += iterations * _ITERATION + steps
+            length, weight = length + step.length * count, weight + step.weight * count
+            items.append(step.at(_ITEMS))
+        return cost, _Computed(length, weight, _union(items))
 
-def _costs(nodes: Sequence[Node], names: Mapping[str, _Size], runs: int) -> tuple[int, list[_Size]]:
-    found = [_cost(each, names, runs) for each in nodes]
-    return sum(cost for cost, _ in found), [size for _, size in found]
+    def _select(self, node: Select, names: Mapping[str, _Size], runs: int) -> tuple[int, _Size]:
+        if isinstance(node.operand, Select):
+            cost, size = self._select(node.operand, names, runs)
+        else:
+            cost, size = self.cost(node.operand, names, runs)
+        return cost + runs * 2 * _NODE, size.at(node.field)
+
+    def _costs(
+        self, nodes: Sequence[Node], names: Mapping[str, _Size], runs: int
+    ) -> tuple[int, list[_Size]]:
+        found = [self.cost(each, names, runs) for each in nodes]
+        return sum(cost for cost, _ in found), [size for _, size in found]
 
 
 def _call(call: Call, arguments: list[_Size]) -> tuple[int, _Size]:
@@ -205,7 +311,8 @@ def _call(call: Call, arguments: list[_Size]) -> tuple[int, _Size]:
         case "_?_:_":
             return 0, _union(arguments[1:]) or _SCALAR
         case "_[_]":
-            return _NODE + last.length + first.at(_ITEMS).length, first.at(_ITEMS)
+            item = first.indexed(last)
+            return _NODE + last.length + item.length, item
         case "@in":
             each = _NODE + _BYTE * min(first.weight, last.at(_ITEMS).weight)
             return last.length * each, _SCALAR
@@ -219,8 +326,8 @@ def _call(call: Call, arguments: list[_Size]) -> tuple[int, _Size]:
         case "matches":
             pattern = call.arguments[-1]
             assert isinstance(pattern, Constant)
-            states = _states(pattern.text.decode())
-            return 20_000 + states * (2_000 + 2 * _BYTE * first.length), _SCALAR
+            states, width = _pattern_size(pattern.text.decode())
+            return 20_000 + 1_000 * states + 2 * _BYTE * width * first.length, _SCALAR
         case _:
             cost = 10_000 if name == "quantity" else 0  # It calls back into Python.
             length = first.length + 32  # `string(1.5)` is longer than its argument.
@@ -241,33 +348,42 @@ def _search(name: str, arguments: list[_Size]) -> tuple[int, _Size]:
 
 def _union(sizes: Sequence[_Size]) -> _Size | None:
     """Returns a bound for all of the values."""
-    sizes = [each for each in sizes if each is not _SCALAR]
-    if len(sizes) < 2:
-        return next(iter(sizes), None)
-    return _Computed(max(each.length for each in sizes), max(each.weight for each in sizes))
+    sizes = [each for each in dict.fromkeys(sizes) if each is not _SCALAR]
+    return _Either(sizes) if len(sizes) > 1 else next(iter(sizes), None)
 
 
 @lru_cache(256)
-def _states(pattern: str) -> int:
-    """Returns about how many states a regular expression has after its repetitions are unrolled."""
-    totals, last = [1], 0
+def _pattern_size(pattern: str) -> tuple[int, int]:
+    """Returns the size of a regular expression after its repetitions are unrolled.
+
+    The number of states determines the cost of compiling it, which the library does at every call.
+    The number of characters and classes determines the most that a byte of the text can cost.
+    """
+    totals, last = [(1, 1)], (0, 0)
+    folded = 4 if re.search(r"\(\?\w*i", pattern) else 0  # Some letters have three cases.
     for token in _PATTERN_TOKEN.findall(pattern):
         if token == "(":
-            totals.append(1)
+            totals.append((1, 1))
             continue
         if token == ")" and len(totals) > 1:
             last = totals.pop()
         elif counts := re.fullmatch(r"\{([0-9]+,)?([0-9]{1,4}),?\}", token):
-            last *= max(int(counts[2]), 1)
-        elif re.search(r"\\[pP]", token):
-            last = 2_000 * len(token)  # A Unicode class has hundreds of ranges.
-        elif token.startswith("[") and ("\\x{" in token or not token.isascii()):
-            last = 100 * len(token)
+            times = max(int(counts[2]), 1)
+            last = last[0] * times, last[1] * times
         else:
-            is_wide = token in (".", "\\S", "\\W", "\\D") or token.startswith("[^")
-            last = len(token) // 2 + (10 if is_wide else 1)
-        totals[-1] += last
-    return sum(totals)
+            last = _states(token) + folded, len(token) if token.startswith("\\Q") else 1
+        totals[-1] = totals[-1][0] + last[0], totals[-1][1] + last[1]
+    return sum(states for states, _ in totals), sum(width for _, width in totals)
+
+
+def _states(token: str) -> int:
+    if classes := len(re.findall(r"\\[pP]", token)):
+        return 3_000 + 1_000 * classes  # A Unicode class has hundreds of ranges.
+    if token.startswith("[") and ("\\x{" in token or not token.isascii()):
+        return 100 * len(token)
+    is_wide = token in (".", "\\S", "\\W", "\\D") or token.startswith("[^")
+    ranges = len(re.sub(r"\w-\w", "-", token)) - 2 if token.startswith("[") else len(token)
+    return max(ranges, 1) + (10 if is_wide else 0)
 
 
 def _step(value: Any, step: str) -> Iterable[Any]:

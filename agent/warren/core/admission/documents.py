@@ -17,8 +17,8 @@ from google.protobuf import descriptor_pool, duration_pb2, message_factory
 from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto as Field
 
-from warren.core.admission.subjects import BUILT_IN_KINDS, Spec
 from warren.model import manifest, port_forms
+from warren.model.admission import BUILT_IN_KINDS, Spec
 from warren.model.custom_resources import CustomResourceSpec
 from warren.model.services import HIDDEN, Port, Secret, ServiceSpec
 from warren.model.sidecars import Sidecar

@@ -6,7 +6,8 @@ when it is compiled, and against the cost limit each time before it runs.
 
 import json
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from difflib import get_close_matches
 from functools import cached_property, lru_cache
@@ -14,30 +15,58 @@ from typing import Any
 
 from cel_expr_python import cel
 from cel_expr_python.ext import ext_strings
+from google.protobuf.wrappers_pb2 import StringValue
 
-from warren.core.admission import costs, documents, syntax
-from warren.core.admission.subjects import BUILT_IN_KINDS, Subject
+from warren.core.admission import costs, documents, effective, literals, syntax
+from warren.core.admission.subjects import Subject
 from warren.model import units
+from warren.model.admission import BUILT_IN_KINDS, Spec
 from warren.model.sidecars import Sidecar
 
 _TOO_MANY_ITERATIONS = f"its loops exceed {costs.ITERATIONS_MAX:,} iterations"
-_TOO_COSTLY = "it exceeds the cost limit; use fewer nested loops, or simpler regular expressions"
 _JINJA_WORDS = {"and": "&&", "or": "||", "not": "!", "True": "true", "False": "false"}
 _STRING = re.compile(r"""'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*\"""")
+_DURATION_OR_STRING = re.compile(rf"""\bduration\(\s*['"]([\w.]+)['"]\s*\)|{_STRING.pattern}""")
+_TYPE_NAMES = (
+    "bool",
+    "bytes",
+    "double",
+    "dyn",
+    "int",
+    "list",
+    "map",
+    "null_type",
+    "string",
+    "type",
+    "uint",
+)
+"""The names that CEL declares itself. A kind with such a name is only `object`."""
 
 
 class ExpressionError(Exception):
     """Raised with the reason why an expression is invalid, or has no result for an object."""
 
 
+class TooCostlyError(ExpressionError):
+    """Raised if an expression exceeds a limit for an object."""
+
+
 class Inputs:
     """The variables for one object."""
 
-    def __init__(self, kind: str, subject: Subject | None, user: str = "") -> None:
+    def __init__(
+        self,
+        kind: str,
+        subject: Subject | None,
+        user: str = "",
+        role: str = "",
+        view: Callable[[Spec], Spec] = effective.of_spec,
+    ) -> None:
         """Takes the change to evaluate, or None for an object without any values."""
         self.kind = kind
         self._subject = subject
-        self._user = user
+        self._caller = {"user": user, "role": role}
+        self._view = view
         self._activation: cel.Activation | None = None
         self._has_before = False
         self.measurements = costs.Measurements(self._plain)
@@ -56,7 +85,7 @@ class Inputs:
         if name == "containers":
             return [documents.message_class(Sidecar)(**each) for each in plain]
         if not isinstance(plain, dict) or self.kind not in BUILT_IN_KINDS:
-            return plain
+            return _with_whole_strings(plain)
         return self._message if plain is self._document else self._message_of(plain)
 
     def _plain(self, name: str) -> Any:
@@ -64,7 +93,7 @@ class Inputs:
         before = subject.before if subject is not None else None
         match name:
             case "before":
-                return documents.of_spec(before) if before is not None else {}
+                return self._before
             case "creates":
                 return before is None
             case "containers":
@@ -72,7 +101,9 @@ class Inputs:
             case "params":
                 return []
             case "user":
-                return self._user
+                return self._caller[name]
+            case "role" if self.kind != name:
+                return self._caller[name]
             case "owner":
                 return subject.owner if subject is not None else ""
             case _:
@@ -87,7 +118,12 @@ class Inputs:
 
     @cached_property
     def _document(self) -> documents.Document:
-        return documents.of_spec(self._subject.after) if self._subject is not None else {}
+        return documents.of_spec(self._view(self._subject.after)) if self._subject else {}
+
+    @cached_property
+    def _before(self) -> documents.Document:
+        before = self._subject.before if self._subject is not None else None
+        return documents.of_spec(self._view(before)) if before is not None else {}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -99,6 +135,10 @@ class Expression:
     variables: frozenset[str]
     fields: frozenset[str]
     """The names of all fields that the expression reads."""
+    warnings: tuple[str, ...]
+    """The literals that probably do not mean what their author has in mind."""
+    has_days: bool
+    """True if a duration is written as only a manifest can, such as `1d`."""
 
     def evaluate(self, inputs: Inputs) -> bool:
         """Returns the result, or raises ExpressionError."""
@@ -107,18 +147,19 @@ class Expression:
             raise ExpressionError(_runtime_problem(result))
         return result
 
-    def check_cost(self, kind: str) -> None:
-        """Raises ExpressionError if the expression is too costly even for an empty object."""
-        self._run(Inputs(kind, None))
+    def check_cost(self, inputs: Inputs) -> None:
+        """Raises TooCostlyError if the expression exceeds a limit for the object."""
+        self._run(inputs)
 
     def _run(self, inputs: Inputs) -> cel.Value:
-        if self.estimator.cost(inputs.measurements) > costs.COST_MAX:
-            raise ExpressionError(_TOO_COSTLY)
+        if not self.estimator.is_affordable(inputs.measurements):
+            raise TooCostlyError("it exceeds the cost limit")
         try:
             return self.program.eval(inputs.activation(with_before="before" in self.variables))
         except RuntimeError as error:
-            is_long = "budget" in str(error)
-            raise ExpressionError(_TOO_MANY_ITERATIONS if is_long else _line(error)) from None
+            if "budget" in str(error):
+                raise TooCostlyError(_TOO_MANY_ITERATIONS) from None
+            raise ExpressionError(_line(error)) from None
 
 
 @lru_cache(2048)
@@ -132,6 +173,8 @@ def compiled(text: str, kind: str, params: tuple[str, ...] = ()) -> Expression:
         text = f"[{json.dumps(params, ensure_ascii=False)}].all(params, {text}\n)"
     try:
         program = _environment(kind).compile(text)
+        if (rewritten := _with_cel_durations(text)) != text:
+            program = _environment(kind).compile(rewritten)
     except RuntimeError as error:
         raise ExpressionError(_compile_problem(text, kind, error)) from None
     # A field of a custom resource has no type until it is read.
@@ -141,16 +184,18 @@ def compiled(text: str, kind: str, params: tuple[str, ...] = ()) -> Expression:
         raise ExpressionError(f"must be true or false, but is of type {actual}")
     tree = syntax.parse(program.serialize())
     nodes = list(syntax.walk(tree))
-    for node in nodes:
-        if isinstance(node, syntax.Call):
-            _check_call(node)
-            _check_words(node)
+    calls = [node for node in nodes if isinstance(node, syntax.Call)]
+    for call in calls:
+        _check_call(call)
+        _check_words(call)
     names = {node.name for node in nodes if isinstance(node, syntax.Name)} & _variables(kind).keys()
     return Expression(
         program=program,
         estimator=costs.Estimator(tree, names),
         variables=frozenset(names),
         fields=frozenset(node.field for node in nodes if isinstance(node, syntax.Select)),
+        warnings=tuple(dict.fromkeys(each for call in calls for each in literals.warnings(call))),
+        has_days=rewritten != text,
     )
 
 
@@ -167,8 +212,8 @@ def _check_call(call: syntax.Call) -> None:
     if name == "matches" and not isinstance(last, syntax.Constant):
         raise ExpressionError("the pattern of matches must be a string literal")
     if name in ("matches", "quantity", "duration") and isinstance(last, syntax.Constant):
-        if costs.Estimator(call, ()).cost(costs.Measurements(str)) > costs.COST_MAX:
-            raise ExpressionError(_TOO_COSTLY)
+        if not costs.Estimator(call, ()).is_affordable(costs.Measurements(str)):
+            raise TooCostlyError("it exceeds the cost limit")
         probe = _probe(name).eval(data={"user": last.text.decode()})
         if probe.type() == cel.Type.ERROR:
             raise ExpressionError(f"{name}: {_line(probe.value())}")
@@ -176,17 +221,36 @@ def _check_call(call: syntax.Call) -> None:
 
 def _check_words(call: syntax.Call) -> None:
     """Refuses a comparison with a word that the field cannot hold, which would never match."""
-    if call.function not in ("_==_", "_!=_", "@in"):
-        return
-    for field, other in (call.arguments, call.arguments[::-1]):
-        if not isinstance(field, syntax.Select):
-            continue
+    for field, word in literals.compared(call):
         words = documents.choices(field.message, field.field)
-        for item in other.items if isinstance(other, syntax.Collection) else (other,):
-            word = item.text.decode(errors="replace") if isinstance(item, syntax.Constant) else ""
-            if words and word and word not in words:
-                message = f"{field.field} is never {word[:60]!r}; it is one of {', '.join(words)}"
-                raise ExpressionError(message)
+        if words and word not in words:
+            message = f"{field.field} is never {word[:60]!r}; it is one of {', '.join(words)}"
+            raise ExpressionError(message)
+
+
+def _with_cel_durations(text: str) -> str:
+    """Returns the expression with durations such as `1d`, which CEL lacks, in seconds."""
+
+    def rewritten(found: re.Match[str]) -> str:
+        if found[1] is not None and _probe("duration").eval(data={"user": found[1]}).type() == (
+            cel.Type.ERROR
+        ):
+            with suppress(ValueError, OverflowError):
+                return f"duration('{units.parse_duration(found[1]).total_seconds():f}s')"
+        return found[0]
+
+    return _DURATION_OR_STRING.sub(rewritten, text)
+
+
+def _with_whole_strings(value: Any) -> Any:
+    """Wraps the strings that the library would otherwise cut off at their first NUL."""
+    if isinstance(value, dict):
+        if any("\0" in key for key in value):
+            raise ExpressionError("a key contains a NUL character")
+        return {key: _with_whole_strings(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return list(map(_with_whole_strings, value))
+    return StringValue(value=value) if isinstance(value, str) and "\0" in value else value
 
 
 @lru_cache
@@ -213,8 +277,10 @@ def _variables(kind: str) -> Mapping[str, cel.Type]:
     whole = types.Map(types.STRING, types.DYN)
     if kind in BUILT_IN_KINDS:
         whole = types(documents.type_name(BUILT_IN_KINDS[kind]))
+    own = kind.replace("-", "_")
     variables = {
-        kind.replace("-", "_"): whole,
+        "role": types.STRING,  # A kind of this name had the variable first, and keeps it.
+        **({} if own in _TYPE_NAMES else {own: whole}),
         "object": whole,
         "before": whole,
         "creates": types.BOOL,
@@ -247,7 +313,7 @@ def _compile_problem(text: str, kind: str, error: RuntimeError) -> str:
     elif word := next((each for each in re.findall(r"\w+", code) if each in _JINJA_WORDS), ""):
         problem = f"CEL has no word {word}; write {_JINJA_WORDS[word]}"
     elif name := re.match(r"undeclared reference to '(\w+)", problem):
-        variables = ", ".join(_variables(kind))
+        variables = ", ".join(sorted(_variables(kind), key=lambda each: each == "role"))
         problem = f"unknown variable or function {name[1]}; a {kind} has {variables}"
     elif call := re.match(r"found no matching overload for '(.*)' applied to '(.*)'", problem):
         problem = f"{call[1].strip('_@')} cannot be applied to {call[2]}"

@@ -1,9 +1,10 @@
 """Turns violations into the messages that users get. This module does not load CEL."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from warren.core.admission.subjects import Subject
+from warren.core.admission import effective
+from warren.core.admission.subjects import Cause, Subject
 from warren.model import manifest
 from warren.model.admission import ADMISSION_PREFIX, AdmissionAction, AdmissionPolicySpec, Violation
 from warren.model.provenance import ObjectKey
@@ -29,42 +30,43 @@ class Finding:
     denies: bool = False
 
 
-def violation(policy: AdmissionPolicySpec, subject: Subject, reason: str) -> Finding:
-    """Returns the finding that the policy's action calls for."""
-    denies = policy.action is AdmissionAction.DENY
+def violation(
+    policy: AdmissionPolicySpec, subject: Subject, reason: str, *, binds: bool = True
+) -> Finding:
+    """Returns the finding that the policy's action calls for, or a warning unless it `binds`."""
+    denies = binds and policy.action is AdmissionAction.DENY
     line = f"{ADMISSION_PREFIX}{policy.name} {'denied' if denies else 'warns about'} {subject}"
     return Finding(policy=policy.name, key=subject.key, line=f"{line}: {reason}", denies=denies)
 
 
-def tolerated(policy: AdmissionPolicySpec, subject: Subject, reason: str) -> Finding:
-    """Returns the warning for a service that is scaled although it violates the policy."""
-    line = f"{ADMISSION_PREFIX}{policy.name} warns about {subject}, which can only be scaled"
+def tolerated(policy: AdmissionPolicySpec, subject: Subject, done: str, reason: str) -> Finding:
+    """Returns the warning for a routine change to an object that already violates the policy."""
+    line = f"{ADMISSION_PREFIX}{policy.name} warns about {subject}, which can only be {done}"
     return Finding(policy=policy.name, key=subject.key, line=f"{line}: {reason}")
 
 
 def webhook_change(subject: Subject) -> WebhookChange:
     """Returns the change as a webhook gets it."""
-    before = manifest.to_dict(subject.before) if subject.before is not None else None
-    after = manifest.to_dict(subject.after)
+    before = manifest.to_dict(effective.of_spec(subject.before)) if subject.before else None
+    after = manifest.to_dict(effective.of_spec(subject.after))
     return WebhookChange(kind=subject.kind, name=subject.after.name, before=before, after=after)
 
 
 def webhook_call(policy: AdmissionPolicySpec, changes: Iterable[WebhookChange]) -> WebhookCall:
-    """Returns the call with one change for each object. A one-off `update` comes last, and wins."""
+    """Returns the call, in which an object appears once for each form that it can take."""
     assert policy.webhook is not None
-    distinct = {(each.kind, each.name): each for each in changes}
-    return WebhookCall(policy=policy.name, webhook=policy.webhook, changes=tuple(distinct.values()))
+    return WebhookCall(policy=policy.name, webhook=policy.webhook, changes=tuple(changes))
 
 
 def of_verdict(
     policy: AdmissionPolicySpec, sent: Sequence[Subject], verdict: WebhookVerdict
 ) -> Iterator[Finding]:
     """Yields a webhook's findings. Those about the whole call go to its first object."""
-    by_name = {(each.kind, each.after.name): each for each in sent}
+    by_name = {(each.kind, each.after.name): each for each in reversed(sent)}
     for denial in verdict.denials:
         yield violation(policy, by_name[denial.kind, denial.name], denial.message)
     if verdict.failure:
-        denies = policy.action is AdmissionAction.DENY
+        denies = policy.action is AdmissionAction.DENY and sent[0].cause is not Cause.ROLLBACK
         yield Finding(policy=policy.name, key=sent[0].key, line=verdict.failure, denies=denies)
     for line in verdict.warnings:
         yield Finding(policy=policy.name, key=sent[0].key, line=line)
@@ -96,6 +98,18 @@ def plan_lines(violations: Sequence[Violation]) -> tuple[str, ...]:
         for each in violations
     ]
     return _first(lines, PLAN_LINES_MAX)
+
+
+def changed_verdicts(now: Sequence[Violation], as_written: Sequence[Violation]) -> list[Violation]:
+    """Returns the objects that are in only one of the lists, each with the direction."""
+    changed = []
+    for found, others, reason in (
+        (now, as_written, "violates the rule with the settings in effect, but not as written"),
+        (as_written, now, "passes the rule with the settings in effect, but not as written"),
+    ):
+        known = {(each.kind, each.name) for each in others}
+        changed += [replace(v, reason=reason) for v in found if (v.kind, v.name) not in known]
+    return changed
 
 
 def audited(warnings: Warnings) -> tuple[str, ...]:

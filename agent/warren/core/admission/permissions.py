@@ -1,14 +1,16 @@
 """Decides whether a deployer may make a change, where the table of API methods is too coarse.
 
-A declaration can hold objects of every kind, and a policy is worthless if a deployer can change
-what its webhook runs or trusts. The write path therefore checks the command that it is about to
-commit, also in a dry run. A request that changes nothing has no command, so a deployer can apply a
-file that also declares policies or nodes, as long as they stay the same.
+A declaration can hold objects of every kind. A policy is worthless if a deployer can change what
+its webhook runs or trusts, or what runs in a service that is exempt from it. The write path
+therefore checks the command that it is about to commit, also in a dry run. A request that changes
+nothing has no command, so a deployer can apply a file that also declares policies or nodes, as long
+as they stay the same.
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+from warren.core.admission import subjects
 from warren.model import containers, kinds
 from warren.model.errors import PermissionDenied
 from warren.model.provenance import ObjectKey, ObjectKind
@@ -33,16 +35,16 @@ _NAMED_OBJECTS: Mapping[type, tuple[ObjectKind, str]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Dependencies:
-    """The objects that one policy's webhook depends on."""
+    """The objects that a webhook or an exempt service depends on."""
 
-    policy: str
+    reason: str
     keys: frozenset[ObjectKey]
     volumes: tuple[MountSpec, ...]
     images: frozenset[str]
 
     def includes(self, key: ObjectKey) -> bool:
         if key.kind is ObjectKind.VOLUME:
-            return any(_provides(mount, key.name) for mount in self.volumes)
+            return any(mounts.provides(mount, key.name) for mount in self.volumes)
         return key in self.keys
 
 
@@ -56,14 +58,27 @@ def check_deployer(state: ClusterState, command: c.Command, user: str) -> None:
             what = f"node {node.spec.name}" if node is not None else str(key)
             what = "the cluster" if key.kind is ObjectKind.CLUSTER else what
             raise PermissionDenied(f"{user} is a deployer, and cannot change {what}")
-    for needed in _dependencies(state):
+    protected = list(_dependencies(state))
+    keys += _overridden_jobs(state, command) if protected else ()
+    for needed in protected:
         changed = (f"change {key}" for key in keys if needed.includes(key))
         indirect = (action for each in commands for action in _indirect_changes(each, needed))
         if action := next(changed, "") or next(indirect, ""):
-            raise PermissionDenied(
-                f"{user} is a deployer, and cannot {action}: "
-                f"the webhook of admission policy {needed.policy} depends on it"
-            )
+            raise PermissionDenied(f"{user} is a deployer, and cannot {action}: {needed.reason}")
+
+
+def without_rules(command: c.Command) -> c.Command:
+    """Returns a declaration without the rules that it stores, which a deployer may try out.
+
+    Its webhooks remain, because a deployer must not make the leader call an address.
+    """
+    assert isinstance(command, c.Transaction)
+    others = (
+        each
+        for each in command.commands
+        if not isinstance(each, c.PutAdmissionPolicy) or each.spec.webhook is not None
+    )
+    return replace(command, commands=tuple(others))
 
 
 def require_fillable(state: ClusterState, volume: str, user: str) -> None:
@@ -99,31 +114,37 @@ def _flatten(command: c.Command) -> Iterator[c.Command]:
 
 def _dependencies(state: ClusterState) -> Iterator[_Dependencies]:
     for name, policy in sorted(state.admission_policies.items()):
-        webhook = policy.spec.webhook
-        if webhook is None:
-            continue
-        service = state.services.get(webhook.service)
-        templates = list(references.active_templates(service)) if service is not None else []
-        yield _Dependencies(
-            policy=name,
-            keys=frozenset(
-                {
-                    ObjectKey(kind=ObjectKind.SERVICE, name=webhook.service),
-                    ObjectKey(kind=ObjectKind.CONFIG, name=webhook.ca_config),
-                    *(key for each in templates for key in _files_of(each)),
-                }
-            ),
-            volumes=tuple(mount for each in templates for mount in _volumes_of(each)),
-            images=frozenset(
-                pushed_name(image.partition("@")[0])
-                for each in templates
-                for image in containers.all_images(each)
-            ),
-        )
+        if (webhook := policy.spec.webhook) is not None:
+            reason = f"the webhook of admission policy {name} depends on it"
+            ca = ObjectKey(kind=ObjectKind.CONFIG, name=webhook.ca_config)
+            yield _of_service(state, webhook.service, reason, ca)
+        for service in policy.spec.exempt_services:
+            yield _of_service(state, service, f"admission policy {name} exempts service {service}")
+
+
+def _of_service(state: ClusterState, name: str, reason: str, *more: ObjectKey) -> _Dependencies:
+    service = state.services.get(name)
+    templates = list(references.active_templates(service)) if service is not None else []
+    files = (key for each in templates for key in _files_of(each))
+    return _Dependencies(
+        reason=reason,
+        keys=frozenset({ObjectKey(kind=ObjectKind.SERVICE, name=name), *more, *files}),
+        volumes=tuple(mount for each in templates for mount in _volumes_of(each)),
+        images=frozenset(
+            pushed_name(image) for each in templates for image in containers.all_images(each)
+        ),
+    )
+
+
+def _overridden_jobs(state: ClusterState, command: c.Command) -> Iterator[ObjectKey]:
+    """Yields the jobs that the command runs with other arguments or, as hooks, another image."""
+    for each in subjects.of_command(state, command):
+        if isinstance(each.after, ServiceSpec) and each.after.is_job:
+            yield ObjectKey(kind=ObjectKind.SERVICE, name=each.after.name)
 
 
 def _indirect_changes(command: c.Command, needed: _Dependencies) -> Iterator[str]:
-    """Yields the ways in which the command affects the webhook through an image or a mount."""
+    """Yields the ways in which the command affects the service through an image or a mount."""
     match command:
         case c.PutImage():
             # A pushed image takes precedence over the registry's at the service's next change.
@@ -141,7 +162,9 @@ def _shared_volumes(spec: ServiceSpec, needed: _Dependencies) -> Iterator[str]:
         for theirs in needed.volumes:
             is_same = (mount.source, mount.per_slot) == (theirs.source, theirs.per_slot)
             is_shared = (
-                is_same or _provides(theirs, mount.source) or _provides(mount, theirs.source)
+                is_same
+                or mounts.provides(theirs, mount.source)
+                or mounts.provides(mount, theirs.source)
             )
             if is_shared and not mount.read_only:
                 yield mount.source
@@ -157,7 +180,3 @@ def _files_of(template: TaskTemplate) -> Iterator[ObjectKey]:
 
 def _volumes_of(template: TaskTemplate) -> Iterator[MountSpec]:
     return (each for each in containers.all_mounts(template) if each.type is MountKind.VOLUME)
-
-
-def _provides(mount: MountSpec, volume: str) -> bool:
-    return mounts.is_slot_volume(mount, volume) if mount.per_slot else mount.source == volume

@@ -85,7 +85,7 @@ def encode_change(change: WebhookChange) -> bytes:
 
 
 def encode_request(
-    policy: str, changes: Iterable[bytes], *, user: str, owner: str, dry_run: bool
+    policy: str, changes: Iterable[bytes], *, user: str, role: str, owner: str, dry_run: bool
 ) -> bytes:
     """Returns a request's body. The changes come encoded, so that the caller can pace the work."""
     head = {
@@ -93,6 +93,7 @@ def encode_request(
         "policy": policy,
         "dry_run": dry_run,
         "user": user,
+        "role": role,
         "owner": owner,
     }
     start = json.dumps(head, separators=(",", ":")).removesuffix("}").encode()

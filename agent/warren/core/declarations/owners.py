@@ -136,6 +136,7 @@ def plan_prune(state: ClusterState, key: ObjectKey, ownership: Ownership) -> Pru
         kind = _FILES[key.kind]
         users = references.users(state, kind, name)
         remaining = [each for each in users if _still_references(state, each, kind, name)]
+        remaining += references.policy_users(state).get((kind, name), ())
         stays = apply_secrets.in_use_message(kind, name, tuple(remaining)) if remaining else ""
         return PrunedObject(key=key, version=version, later=bool(users) and not stays, stays=stays)
     return PrunedObject(key=key)

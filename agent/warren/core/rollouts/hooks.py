@@ -81,6 +81,20 @@ def missing_jobs(state: ClusterState, policy: UpdatePolicy) -> Iterator[str]:
             yield f"update.{when}: job {hook.job} not found"
 
 
+def jobs(policy: UpdatePolicy) -> Iterator[str]:
+    """Yields the names of the policy's hook jobs."""
+    return (hook.job for when in _HOOK_DESCRIPTIONS if (hook := getattr(policy, when)))
+
+
+def job_for(job: ServiceSpec, service: TaskTemplate) -> ServiceSpec:
+    """Returns the job as it runs in a rollout of the service to this template."""
+    if not _is_same_image(job, service):
+        return job
+    return replace(
+        job, image=service.image, architectures=service.architectures, pushed=service.pushed
+    )
+
+
 def _key(rollout: Rollout, when: HookPoint) -> str:
     return f"rollout:{rollout.id}/{when}/{rollout.job_failures}"
 

@@ -6,10 +6,9 @@ The expressions are checked when they are compiled, in `core/admission/`.
 from collections.abc import Iterable
 from dataclasses import replace
 
-from warren.core.admission.subjects import BUILT_IN_KINDS
 from warren.core.specs import merging
 from warren.model import manifest, webhooks
-from warren.model.admission import PARAMS_MAX, POLICIES_MAX, AdmissionPolicySpec
+from warren.model.admission import BUILT_IN_KINDS, PARAMS_MAX, POLICIES_MAX, AdmissionPolicySpec
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.provenance import ObjectKind
 from warren.state.cluster import ClusterState
@@ -23,10 +22,14 @@ def merge(
 ) -> AdmissionPolicySpec:
     """Returns the complete spec, taking the given `fields` from `given`, the rest from `before`.
 
-    `require` replaces a stored `webhook`, and the other way around.
+    `require` replaces a stored `webhook`, and the other way around. A `webhook` that has only
+    `failure_policy` keeps the other keys of the stored one.
     """
     named, path = {"name", *fields}, (SECTION, given.name)
     merged = merging.merge(before, given, named, path=manifest.format_path(path))
+    stored, hook = before and before.webhook, merged.webhook
+    if stored and hook and hook == webhooks.Webhook(failure_policy=hook.failure_policy):
+        merged = replace(merged, webhook=replace(stored, failure_policy=hook.failure_policy))
     if "require" in named and merged.require and "webhook" not in named:
         merged = replace(merged, webhook=None)
     if "webhook" in named and merged.webhook is not None and "require" not in named:

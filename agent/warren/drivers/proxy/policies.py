@@ -13,11 +13,10 @@ from pathlib import Path
 
 from warren.drivers.haproxy.syntax import quote
 from warren.drivers.proxy import replies, statistics
-from warren.model.proxies import AppProtocol, TrafficPolicy
+from warren.model.proxies import HTTP_TIMEOUT, AppProtocol, TrafficPolicy
 from warren.model.units import format_duration
 
 _SCRIPT = "failures.lua"
-_HTTP_TIMEOUT = timedelta(seconds=60)
 _ENDLESS = timedelta(days=24)
 """The longest timeout that HAProxy accepts, in whole days."""
 _CONNECT_TIMEOUT = "timeout connect 3s"
@@ -98,7 +97,7 @@ def _silence(protocol: AppProtocol, policy: TrafficPolicy) -> timedelta:
     """Returns the time for which a task may be silent. A TCP connection may always be idle."""
     if protocol is AppProtocol.TCP:
         return _ENDLESS
-    return policy.timeout or (_HTTP_TIMEOUT if protocol is AppProtocol.HTTP else _ENDLESS)
+    return policy.timeout or (HTTP_TIMEOUT if protocol is AppProtocol.HTTP else _ENDLESS)
 
 
 def _timeout(kind: str, duration: timedelta) -> str:

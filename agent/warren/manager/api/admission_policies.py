@@ -25,12 +25,14 @@ from warren.model.admission import (
     AdmissionPolicySpec,
     AdmissionPolicyView,
 )
-from warren.model.errors import NotFound, WarrenError
+from warren.model.errors import NotFound, WarrenError, upgrade_needed
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutAdmissionPolicy
 
 VIOLATIONS_MAX = 100
 """The number of violations that a view lists for one policy."""
+_ROLE_SINCE = 7
+"""The command set version of the managers whose rules have `role` and durations in days."""
 
 
 class AdmissionPoliciesApi(KindApi):
@@ -86,7 +88,10 @@ class AdmissionPoliciesApi(KindApi):
             admission_specs.check(after, state)
             foresee = options.dry_run and request.foresee
             warnings = admission_specs.check_references(before, after, state, foresee=foresee)
-            rules.check(after)
+            warnings += rules.check(after)
+            if not self._context.store.knows(_ROLE_SINCE):
+                for key in rules.newer_keys(after):
+                    raise upgrade_needed(f"{admission_specs.SECTION}.{after.name}.{key}")
             edit = SpecEdit(before=before, after=after, version=version)
             command = PutAdmissionPolicy(
                 spec=after,
@@ -130,12 +135,19 @@ async def add_plans(
 async def _views(
     state: ClusterState, policies: Sequence[AdmissionPolicy], *, violations: bool
 ) -> list[warren_pb2.AdmissionPolicyView]:
-    found = await admission.violations(state, [each.spec for each in policies if violations])
+    specs = [each.spec for each in policies if violations]
+    found = await admission.violations(state, specs)
+    as_written = await admission.violations(state, specs, as_written=True)
 
     def view(policy: AdmissionPolicy) -> warren_pb2.AdmissionPolicyView:
-        listed = tuple(found.get(policy.spec.name, ())[:VIOLATIONS_MAX])
+        listed = found.get(policy.spec.name, [])
+        changed = findings.changed_verdicts(listed, as_written.get(policy.spec.name, []))
         message: warren_pb2.AdmissionPolicyView = convert.to_message(
-            AdmissionPolicyView(policy=policy, violations=listed)
+            AdmissionPolicyView(
+                policy=policy,
+                violations=tuple(listed[:VIOLATIONS_MAX]),
+                changed_verdicts=tuple(changed[:VIOLATIONS_MAX]),
+            )
         )
         return message
 

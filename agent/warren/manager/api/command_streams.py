@@ -152,7 +152,12 @@ class StreamRelays:
                 for each in unplaced
             )
             pinning = writes.transaction(self._context, caller, pins)
-            await writes.commit(self._context, caller, pinning)
+            intent = writes.WriteIntent(
+                command=pinning, version=state.index, respond=lambda *_: None, summary=""
+            )
+            await writes.execute_write(
+                self._context, writes.WriteOptions(caller=caller), lambda *_: intent
+            )
         copy.ClearField("planned")
         copy.stored.CopyFrom(convert.to_message(state.volumes[name]))
         _log_copy(caller, copy.order, f"volume {name}")

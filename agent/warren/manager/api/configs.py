@@ -12,9 +12,11 @@ from warren.manager.api.kind_api import KindApi
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions
 from warren.manager.authorization import ApiCaller
 from warren.model import kinds
+from warren.model.errors import FailedPrecondition
 from warren.model.secrets import ConfigSpec, ConfigVersion, FileKind, VersionedConfig
 from warren.model.views import ConfigApplied
 from warren.state import references
+from warren.state.apply.secrets import in_use_message
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutConfig
 
@@ -71,6 +73,11 @@ class ConfigsApi(KindApi):
         found = map(secrets.without_contents, views)
         messages = await time_slices.map_sliced(convert.to_message, found)
         return warren_pb2.ListConfigsResponse(configs=messages)
+
+    def plan_removal(self, state: ClusterState, name: str) -> tuple[str, ...]:
+        if policies := references.policy_users(state).get((FileKind.CONFIG, name)):
+            raise FailedPrecondition(in_use_message(FileKind.CONFIG, name, policies))
+        return super().plan_removal(state, name)
 
     def viewer(self, state: ClusterState) -> Callable[[str], object]:
         uses = references.uses(state)

@@ -61,6 +61,7 @@ class DeclarationsApi:
         self, request: warren_pb2.ApplyDeclarationRequest, caller: ApiCaller
     ) -> warren_pb2.DeclarationApplied:
         _check_size(request)
+        request.dry_run |= request.try_policies
         ownership = Ownership(
             owner=request.owner,
             prune=request.prune,
@@ -71,7 +72,10 @@ class DeclarationsApi:
             forget_keys=request.forget_keys,
         )
         options = WriteOptions(
-            caller=caller, dry_run=request.dry_run, lease=writes.lease_of(request)
+            caller=caller,
+            dry_run=request.dry_run,
+            lease=writes.lease_of(request),
+            tries_policies=request.try_policies,
         )
         declared = [
             ManifestKeys(object=key, keys=tuple(each.fields)) for key, each in _owned(request)

@@ -9,7 +9,7 @@ import asyncio
 import logging
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
@@ -97,6 +97,8 @@ class PushedImagesApi:
         push = _Push(
             name=name, content=content, dry_run=request.dry_run, failures=dict(request.failures)
         )
+        if state.admission_policies:  # A denial must come before the upload, and in a dry run.
+            await self._record(replace(push, dry_run=True), request.source_hash, (), caller)
         if await self._is_held(state, push):
             return await self._record(push, request.source_hash, (), caller)
         if not content.blobs:

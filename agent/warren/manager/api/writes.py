@@ -25,7 +25,7 @@ from dataclasses import dataclass, field, is_dataclass, replace
 from typing import Any, Generic, TypeVar, cast
 
 from warren.api import convert
-from warren.api.methods import DEPLOYER
+from warren.api.methods import DEPLOYER, OPERATOR
 from warren.core.admission import findings, permissions, subjects
 from warren.core.admission.findings import Finding, Warnings
 from warren.core.declarations import claims
@@ -37,7 +37,7 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import Conflict, FailedPrecondition, NotFound, WarrenError
 from warren.model.leases import LeaseClaim
-from warren.state import versions
+from warren.state import leases, versions
 from warren.state.apply import apply
 from warren.state.apply.admission import POLICIES_CHANGED
 from warren.state.cluster import ClusterState
@@ -107,6 +107,8 @@ class WriteOptions:
     dry_run: bool = False
     lease: LeaseClaim | None = None
     """The lease that the caller must still hold when the log applies the change."""
+    tries_policies: bool = False
+    """True for a dry run that does not ask whether the caller could store the rules in it."""
 
     @staticmethod
     def of(request: Any, caller: ApiCaller) -> "WriteOptions":
@@ -188,7 +190,8 @@ async def execute_write(
     """
     if options.caller.guard is not None:
         decide = options.caller.guard(decide)
-    admission = Admission(options.caller.name)
+    role = DEPLOYER if DEPLOYER in options.caller.roles else OPERATOR
+    admission = Admission(options.caller.name, role)
     write = _Write(context=context, options=options, decide=decide, admission=admission)
     for remaining in reversed(range(ATTEMPTS + 1)):
         try:
@@ -221,6 +224,9 @@ async def _attempt_write(write: _Write[A], *, may_claim: bool = False) -> A:
         if denial := findings.denial_message(write.findings):
             await _deny(write, denial)
         if options.dry_run:
+            lease = options.lease if intent.needed else None
+            if lease is not None and (error := leases.claim_error(context.store.state, lease)):
+                raise FailedPrecondition(error)
             return write.respond(intent, intent.needed, intent.version)
         if not may_claim and claims.takes_any(context.store.state, intent.command):
             return await _claiming_write(write)
@@ -277,7 +283,8 @@ async def _decide_on(write: _Write[A], state: ClusterState) -> WriteIntent[A]:
         log_entries.require_fits(command)
         write.discarded = discards.of_command(state, command)
         if DEPLOYER in options.caller.roles:
-            permissions.check_deployer(context.store.state, command, options.caller.name)
+            checked = permissions.without_rules(command) if options.tries_policies else command
+            permissions.check_deployer(context.store.state, checked, options.caller.name)
         if subjects.is_evaluated(command):
             found = await write.admission.evaluate(state, command, webhooks=earlier is None)
             # The log already has the outcome of an earlier attempt, so nothing can deny it.
@@ -295,7 +302,8 @@ async def _call_webhooks(write: _Write[A], pending: WebhooksPending) -> None:
         context.store,
         state,
         pending.calls,
-        user=write.options.caller.name,
+        user=write.admission.user,
+        role=write.admission.role,
         owner=pending.owner,
         dry_run=write.options.dry_run,
     )

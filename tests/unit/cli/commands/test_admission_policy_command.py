@@ -80,6 +80,54 @@ def test_files_are_tested_without_being_applied(warren: Run, tmp_path: Path) -> 
     assert json.loads(warren("service", "ls", "-o", "json").out) == []
 
 
+def test_the_verdicts_that_an_upgrade_changes_are_listed(warren: Run) -> None:
+    for name, image in (
+        ("short", "nginx:1"),
+        ("untagged", "a.example/web"),
+        ("same", "a.example/b:1"),
+    ):
+        warren("service", "create", name, image)
+    rule = "!service.image.startsWith('nginx') && !service.image.endsWith(':latest')"
+    warren(*CREATE, "--require", rule)
+
+    plain = warren("admission-policy", "violations")
+    changed = warren("admission-policy", "violations", "--changed", "-o", "json")
+
+    assert "some verdicts of small differ from those of 0.3.0; --changed lists them" in plain.err
+    assert [(each["name"], each["reason"].split()[0]) for each in json.loads(changed.out)] == [
+        *(("untagged", "violates"), ("short", "passes"))
+    ]
+
+
+def test_an_exemption_is_added_and_removed_without_the_others(warren: Run) -> None:
+    warren(*SMALL, "--param", "a", "--param", "b")
+    update = ("admission-policy", "update", "small")
+
+    warren(*update, "--param-add", "c", "--param-add", "b", "--param-rm", "a")
+    unknown = warren(*update, "--param-rm", "a")
+
+    inspected = warren("admission-policy", "inspect", "small", "-o", "json")
+    assert json.loads(inspected.out)["params"] == ["b", "c"]
+    assert unknown.err == "warren: --param-rm: 'a' is not in params\n"
+
+
+def test_the_failure_policy_is_changed_alone(warren: Run, tmp_path: Path) -> None:
+    def declare(**keys: object) -> None:
+        (tmp_path / "p.yml").write_text(json.dumps({"admission_policies": {"hook": keys}}))
+        warren("apply", "-f", str(tmp_path / "p.yml"))
+
+    def stored() -> list[str]:
+        found = json.loads(warren("admission-policy", "inspect", "hook", "-o", "json").out)
+        return [found["webhook"][key] for key in ("url", "timeout", "failure_policy")]
+
+    declare(kinds="service", webhook={"url": "https://policy.example", "timeout": "5s"})
+
+    warren("admission-policy", "update", "hook", "--failure-policy", "ignore")
+    assert stored() == ["https://policy.example", "5s", "ignore"]
+    declare(webhook={"failure_policy": "fail"})
+    assert stored() == ["https://policy.example", "5s", "fail"]
+
+
 def test_the_first_example_gives_the_documented_denial(warren: Run, tmp_path: Path) -> None:
     (tmp_path / "policy.yml").write_text(documented.blocks_in("extend/admission.md")[0])
     ((command, output),) = re.findall(r"^\$ warren (service create .*)\n(.*\n)", PAGE, re.M)
@@ -89,16 +137,22 @@ def test_the_first_example_gives_the_documented_denial(warren: Run, tmp_path: Pa
     assert warren(*shlex.split(command)) == CliResult(1, "", output)
 
 
-def test_the_documented_rules_admit_a_service_that_follows_them(
+def test_the_documented_rules_admit_only_a_service_that_follows_them(
     warren: Run, tmp_path: Path
 ) -> None:
     table = PAGE.partition("| To require | Write |")[2].partition("\n\n")[0]
     rules = [each.replace("\\|", "|") for each in re.findall(r"\| `(.*)` \|", table)]
     policies = {f"r{n}": {"kinds": "service", "require": each} for n, each in enumerate(rules)}
     web = {"image": "web:1", "labels": {"team": "shop"}, "health": {"tcp": {"port": 80}}}
+    web["resources"] = {"limits": {"memory": "1GiB", "cpus": 1}}
     file = tmp_path / "all.yml"
     file.write_text(json.dumps({"admission_policies": policies, "services": {"web": web}}))
 
     tested = warren("admission-policy", "test", "-f", str(file))
 
-    assert (len(rules), tested.code, tested.err) == (8, 0, "")
+    assert (len(rules), tested.code, tested.err) == (9, 0, "")
+    file.write_text(
+        json.dumps({"admission_policies": policies, "services": {"web": {"image": "w"}}})
+    )
+    denied = re.findall(r"policy r(\d)", warren("admission-policy", "test", "-f", str(file)).out)
+    assert "".join(denied) == "01235"

@@ -47,9 +47,10 @@ def evaluate(text, **keys):
         "service.placement.with == ['db'] && service.labels['team'] == service.labels.team",
         "service.update.strategy == 'rolling'",
         "!has(service.health) && !has(service.user) && has(service.image)",
-        "has(service.security.read_only) && !has(service.security.no_new_privileges)",
+        "service.stop_grace_period < duration('1d') && duration( \"1d12h\" ) == duration('36h')",
+        "\"duration('1d')\".size() == 14 && duration('-1.5us') < duration('0s')",
         "service.registry_auth.password == '(hidden)'",
-        "containers.map(c, c.name + '=' + c.image) == ['=web:1', 'setup=setup:1']",
+        "containers.map(c, c.name) == ['', 'setup'] && containers[1].image.endsWith('/setup:1')",
         "before.replicas == 2 && !creates && user == 'alice' && owner == 'shop'",
         r"params == ['a', '\x22\\ é😀'] // A comment can end an expression.",
         "service.image.split(':')[1].upperAscii() == '1'",
@@ -96,7 +97,7 @@ def test_an_expression_sees_the_keys_and_values_of_the_manifest(text):
 )
 def test_an_invalid_expression_is_refused_in_one_line(text, message):
     with pytest.raises(ExpressionError) as raised:
-        expressions.compiled(text, "service").check_cost("service")
+        expressions.compiled(text, "service").check_cost(Inputs("service", None))
 
     assert message in str(raised.value)
     assert str(raised.value).isprintable()
@@ -113,7 +114,7 @@ def test_an_invalid_expression_is_refused_in_one_line(text, message):
     ],
 )
 def test_an_expression_without_a_result_says_why(text, keys, message):
-    expressions.compiled(text, "service").check_cost("service")
+    expressions.compiled(text, "service").check_cost(Inputs("service", None))
 
     with pytest.raises(ExpressionError, match=message):
         evaluate(text, **keys)
@@ -123,3 +124,58 @@ def test_a_large_value_costs_nothing_unless_it_is_read():
     text = "service.args.all(a, service.args.all(b, a.startsWith(b)))"
 
     assert evaluate(text, args=["a"] * 30, env={"LARGE": "x" * 100_000})
+
+
+KEYS = "AKIA[0-9A-Z]{16}|ghp_[A-Za-z0-9]{36}|xox[baprs]-[0-9A-Za-z-]{10,48}"
+
+
+@pytest.mark.parametrize(
+    ("text", "variables"),
+    [
+        ("service.env.all(k, !service.env[k].matches('AKIA[0-9A-Z]{16}'))", 200),
+        ("containers.all(c, c.env.all(k, !c.env[k].matches('AKIA[0-9A-Z]{16}')))", 200),
+        (f"service.env.all(k, !service.env[k].matches('{KEYS}'))", 60),
+        ("service.env.all(k, params.all(p, !service.env[k].lowerAscii().contains(p + '!')))", 200),
+        (r"service.labels.team.matches('^[\\p{L}0-9-]+$')", 0),
+        ("(service.sidecars + containers).all(c, !c.image.matches('^.{1,255}:latest$'))", 200),
+        ("containers.filter(c, !c.once).all(c, !c.image.matches('^.{1,255}:latest$'))", 200),
+    ],
+)
+def test_an_ordinary_rule_is_affordable_for_an_ordinary_service(text, variables):
+    env = {f"VARIABLE_{number}": "v" * (number % 100) for number in range(variables)}
+
+    assert evaluate(text, env={**env, "CA_PEM": "x" * 2000}) is True
+
+
+def test_a_large_item_is_charged_to_whichever_map_it_is_read_from():
+    text = "containers.all(a, containers.all(b, a.env.all(k, b.env[k].matches('(a|b){500}c'))))"
+    sidecar = {"name": "side", "image": "side:1", "env": {"K": "a" * 50_000}}
+
+    with pytest.raises(ExpressionError, match=TOO_COSTLY):
+        evaluate(text, env={"K": "a"}, sidecars=[sidecar])
+
+
+def evaluate_custom(text, kind, **values):
+    spec, _ = manifest.parse_custom_resource({"kind": kind, "name": "a", "spec": values})
+    key = ObjectKey(kind=ObjectKind.CUSTOM_RESOURCE, name=spec.key)
+    inputs = Inputs(kind, Subject(kind=kind, before=None, after=spec, key=key))
+    return expressions.compiled(text, kind).evaluate(inputs)
+
+
+def test_a_string_of_a_custom_resource_does_not_end_at_a_nul():
+    text = "site.spec.hosts.exists(h, h.endsWith('.corp.example'))"
+
+    assert evaluate_custom(text, "site", hosts=["a.corp.example\0.other"]) is False
+    with pytest.raises(ExpressionError, match="a key contains a NUL"):
+        evaluate_custom("'a' in site.spec", "site", **{"a\0b": 1})
+
+
+@pytest.mark.parametrize(
+    "kind", ["type", "list", "map", "string", "int", "uint", "bool", "bytes", "double", "dyn"]
+)
+def test_a_kind_can_have_the_name_of_a_type(kind):
+    assert evaluate_custom("type(object.spec.size) == int", kind, size=1) is True
+
+
+def test_a_kind_named_role_keeps_its_variable():
+    assert evaluate_custom("role.spec.size == 1", "role", size=1) is True

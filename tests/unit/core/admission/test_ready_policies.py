@@ -1,14 +1,20 @@
 """Tests the policies in extensions/admission-policies/ against services and their sidecars."""
 
-from dataclasses import replace
+from dataclasses import fields, replace
 from pathlib import Path
 
 import pytest
 from warren.client import declaration_files
-from warren.core.admission import rules
+from warren.core.admission import expressions, rules
 from warren.core.admission.subjects import Subject
-from warren.model import declarations, manifest
+from warren.core.placement import permissions
+from warren.model import declarations, manifest, sysctls
 from warren.model.provenance import ObjectKey, ObjectKind
+from warren.model.resources import ResourceReservations
+from warren.model.security import Security
+from warren.model.services import TaskTemplate
+from warren.model.sidecars import Sidecar
+from warren.model.volumes import MountSpec
 
 LIBRARY = Path(__file__).parents[4] / "extensions" / "admission-policies"
 _SECTIONS = declaration_files.sections_of([str(LIBRARY)], allow_empty=False)
@@ -23,6 +29,7 @@ GOOD = {
     "security": {"capabilities": {"add": ["net_bind_service"], "drop": ["ALL"]}},
     "mounts": [{"source": "data", "target": "/data"}, {"type": "tmpfs", "target": "/tmp"}],
 }
+DISKS = {"vendor.example/disk": "all"}
 BAD = [
     ("trusted-registries", {"image": "nginx"}),
     ("trusted-registries", {"image": "registry.example.other.example/web"}),
@@ -36,8 +43,25 @@ BAD = [
     ("no-privileged", {"security": {"devices": [{"path": "/dev/sda"}]}}),
     ("no-privileged", {"security": {"seccomp": "unconfined"}}),
     ("no-privileged", {"security": {"apparmor": "unconfined"}}),
+    ("no-privileged", {"security": {"apparmor": "lenient"}}),
+    ("no-privileged", {"security": {"no_new_privileges": False}}),
+    ("no-privileged", {"security": {"sysctls": {"net.ipv4.ip_forward": "1"}}}),
+    ("no-privileged", {"security": {"ulimits": {"rtprio": "99"}}}),
+    ("no-privileged", {"resources": {**GOOD["resources"], "reservations": {"gpus": 1}}}),
+    ("no-privileged", {"resources": {**GOOD["resources"], "reservations": {"devices": DISKS}}}),
     ("no-host-mounts", {"mounts": [{"type": "bind", "source": "/", "target": "/host"}]}),
 ]
+SHARED_WITH_THE_HOST = [
+    *({"host_pid": True}, {"host_ipc": True}, {"network_mode": "host"}, {"oom_score_adj": -1}),
+]
+GRANTS_NOTHING = """
+    name command args env working_dir restart placement pull registry_auth registry_secret
+    stop_signal stop_grace_period drain_delay health secrets configs shm_size init hostname
+    extra_hosts hostname_aliases architectures stack sidecars stateful placeholders identity proxy
+    once timeout optional hardened read_only groups gpus
+    source target size mode from_image per_slot uid gid file
+"""
+"""The fields that give a task no access to its node. Rules see `gpus` among the `devices`."""
 
 
 def violated(keys, params=None):
@@ -52,7 +76,7 @@ def violated(keys, params=None):
 
 def test_every_policy_is_valid_and_has_a_denied_example():
     for policy in POLICIES.values():
-        rules.check(policy)
+        assert rules.check(policy) == ()
 
     assert {name for name, _ in BAD} == set(POLICIES)
 
@@ -74,9 +98,37 @@ def test_a_violation_is_found_in_any_container(policy, keys):
     assert violated({"sidecars": [{**sidecar, "once": True}]}) == [policy]
 
 
-@pytest.mark.parametrize("keys", [{"host_pid": True}, {"host_ipc": True}, {"network_mode": "host"}])
-def test_the_namespaces_of_the_host_are_denied(keys):
+@pytest.mark.parametrize("keys", SHARED_WITH_THE_HOST)
+def test_the_namespaces_and_priorities_of_the_host_are_denied(keys):
     assert violated(keys) == ["no-privileged"]
+
+
+def test_hardening_and_the_safe_sysctls_are_admitted():
+    assert (
+        violated({"security": {"hardened": True, "sysctls": dict.fromkeys(sysctls.SAFE, "1")}})
+        == []
+    )
+
+
+def test_every_field_of_a_task_is_read_by_a_policy_or_known_to_grant_nothing():
+    kinds = (TaskTemplate, Sidecar, Security, ResourceReservations, MountSpec)
+    names = {each.name for kind in kinds for each in fields(kind)}
+    read = {
+        name
+        for p in POLICIES.values()
+        for name in expressions.compiled(p.require, "service").fields
+    }
+
+    assert sorted(names - read) == sorted(GRANTS_NOTHING.split())
+
+
+def test_everything_that_a_node_must_allow_has_a_denied_example():
+    examples = [*SHARED_WITH_THE_HOST, *(keys for _, keys in BAD)]
+    specs = (manifest.parse_service({"name": "web", **GOOD, **keys})[0] for keys in examples)
+
+    needed = {each.kind for spec in specs for each in permissions.required_permissions(spec)}
+
+    assert needed == set(permissions.PermissionKind)
 
 
 def test_params_exempt_a_service_and_allow_pushed_images():

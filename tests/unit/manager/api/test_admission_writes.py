@@ -26,41 +26,41 @@ from tests.unit.manager.manager_kit import a_cluster_state, a_kit
 TRUSTED = {
     "name": "trusted",
     "kinds": "service",
-    "require": "containers.all(c, c.image.startsWith('ours/'))",
+    "require": "containers.all(c, c.image.startsWith('ours.example/'))",
     "message": "use our images",
 }
 DENIED = "admission policy trusted denied service web: use our images"
 HOOK = {"name": "hook", "kinds": "service", "webhook": {"url": "https://policy.example"}}
-OURS, THEIRS = {"name": "web", "image": "ours/web"}, {"name": "web", "image": "theirs/web"}
+OURS, THEIRS = {"name": "web", "image": "ours.example/web"}, {"name": "web", "image": "theirs/web"}
+MOUNTING = {
+    **OURS,
+    "replicas": 2,
+    "mounts": [{"source": "data", "target": "/d", "read_only": True}],
+}
 PORT = [{"target": 80, "published": 8080}]
 
 EVALUATED = {
     *("ApplyService", "ApplyRoute", "ApplyVolume", "ApplyCustomResource", "ApplyDeclaration"),
-    *("ConditionalWrite", "RunJob"),
+    *("ConditionalWrite", "RunJob", "RollBackService", "MoveVolume", "ReleaseVolume"),
+    *("FillVolume", "PushImage"),
 }
 EXEMPT = {
     "the way out is always open": (
-        *(
-            "DeleteService",
-            "DeleteRoute",
-            "DeleteVolume",
-            "DeleteCustomResource",
-            "RollBackService",
-        ),
+        *("DeleteService", "DeleteRoute", "DeleteVolume", "DeleteCustomResource"),
         *("AbortRollout", "PauseRollout", "CancelRun", "CancelVolumeMove", "StopTask"),
         *("ApplyAdmissionPolicy", "DeleteAdmissionPolicy"),
     ),
     "it acts on what was admitted, or changes no spec": (
-        *("PromoteRollout", "ResumeRollout", "Rebalance", "MoveVolume", "ReleaseVolume"),
+        *("PromoteRollout", "ResumeRollout", "Rebalance"),
         *("RestartService", "HoldVolume", "ResumeVolume"),
         *("SetCustomResourceStatus", "FinishCustomResourceDeletion", "OrderCertificates"),
-        *("Exec", "ExecStream", "ExecAsUser", "ExecStreamAsUser", "Copy", "FillVolume"),
+        *("Exec", "ExecStream", "ExecAsUser", "ExecStreamAsUser", "Copy"),
     ),
     "policies do not apply to its kind": (
         *("ApplySecret", "DeleteSecret", "ApplyConfig", "DeleteConfig"),
         *("ApplyImport", "DeleteImport", "ApplyRanking", "DeleteRanking"),
         *("ApplyCustomResourceDefinition", "DeleteCustomResourceDefinition"),
-        *("PushImage", "UploadBlob", "DeletePushedImage", "PrunePushedImages", "PruneImages"),
+        *("UploadBlob", "DeletePushedImage", "PrunePushedImages", "PruneImages"),
         *("TakeLease", "RenewLease", "ReleaseLease"),
     ),
     "it operates the cluster": (
@@ -228,7 +228,7 @@ async def test_warnings_reach_the_response_and_the_audit_trail(kit):
         ),
         (
             rule("service.update.on_failure != 'continue'"),
-            {"image": "ours/new", "update_override": {"on_failure": "continue"}},
+            {"image": "ours.example/new", "update_override": {"on_failure": "continue"}},
             "service web",
         ),
     ],
@@ -264,7 +264,7 @@ def hold(kit, replicas, volume="data"):
     "policy", [rule("false", ["service", "volume"]), rule("service.replicas == 2"), [HOOK]]
 )
 async def test_no_policy_stops_a_backup(kit, policy):
-    await apply(kit, volumes=[{"name": "data"}], services=[{**OURS, "replicas": 2}])
+    await apply(kit, volumes=[{"name": "data"}], services=[MOUNTING])
     await apply(kit, admission_policies=policy)
 
     await hold(kit, 2)
@@ -276,7 +276,7 @@ async def test_no_policy_stops_a_backup(kit, policy):
 
 
 async def test_a_hold_allows_nothing_but_what_a_backup_does(kit):
-    await apply(kit, volumes=[{"name": "data"}], services=[{**OURS, "replicas": 2}])
+    await apply(kit, volumes=[{"name": "data"}], services=[MOUNTING])
     await apply(kit, admission_policies=rule("service.replicas == 2"))
 
     assert "denied service web" in await denial(put(kit, {"name": "web", "replicas": 0}))
@@ -359,7 +359,7 @@ async def test_a_retry_of_a_committed_call_is_not_denied(kit, monkeypatch, is_re
     retried = await put(kit, THEIRS, replace(caller, attempt=2))
 
     assert (retried.changed, retried.version) == (True, first.version)
-    assert kit.context.store.state.services["web"].spec.image == "ours/web"
+    assert kit.context.store.state.services["web"].spec.image == "ours.example/web"
 
 
 async def test_a_retry_of_a_denied_call_is_denied(kit):
@@ -406,7 +406,9 @@ async def test_a_write_that_waits_for_a_webhook_holds_up_nothing(kit, hook, coun
 
 
 async def test_a_change_during_the_wait_is_sent_to_the_webhook_again(kit, hook):
-    await apply(kit, admission_policies=[{**HOOK, "when": "service.image != 'ours/web'"}])
+    await apply(
+        kit, admission_policies=[{**HOOK, "when": "service.image != 'ours.example/web:latest'"}]
+    )
     await put(kit, OURS)
     hook.hold = asyncio.Event()
 
