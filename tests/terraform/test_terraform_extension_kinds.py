@@ -3,14 +3,17 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
 from warren.model.accesses import AccessRole
 
 from tests.contract.support.manager_processes import wait_until
 from tests.terraform.gateway import Gateway
-from tests.terraform.test_terraform_resources import web
+from tests.terraform.test_terraform_resources import WEB, web
 from tests.terraform.tofu import Tofu
 
 ORDERS = "warren_custom_resource.orders"
+DENY_ALL = {"kinds": ["service"], "require": "false"}
+DEAD_WEBHOOK = {"kinds": ["service"], "webhook": {"url": "https://127.0.0.1:1/"}}
 POLICY = """
 resource "warren_admission_policy" "registry" {
   name     = "registry"
@@ -41,7 +44,7 @@ def database(properties: str, spec: str, *, controlled: bool = False) -> str:
     """
 
 
-def test_a_denial_fails_the_plan(tofu: Tofu, gateway: Gateway) -> None:
+def test_a_denial_is_in_the_plan_and_fails_the_apply(tofu: Tofu, gateway: Gateway) -> None:
     deployer = dict(tofu.environment)
     tofu.write(POLICY)
     assert "operator" in tofu.fail("plan")
@@ -51,9 +54,13 @@ def test_a_denial_fails_the_plan(tofu: Tofu, gateway: Gateway) -> None:
     tofu.succeed("state", "rm", "warren_admission_policy.registry")
 
     tofu.environment = deployer
-    tofu.write(web())
+    outputs = [tofu.plan(web()).output, tofu.fail("apply", "plan")]
+    tofu.environment["WARREN_FAIL_ON_DENIAL"] = "true"
+    outputs.append(tofu.fail("plan"))
 
-    assert "registry denied service web: images come from registry.example" in tofu.fail("plan")
+    denial = "registry denied service web: images come from registry.example"
+    assert all(denial in each for each in outputs)
+    assert "The apply will fail" in outputs[0]
 
 
 def test_a_denied_manifest_in_the_state_can_be_fixed(tofu: Tofu, gateway: Gateway) -> None:
@@ -62,8 +69,49 @@ def test_a_denied_manifest_in_the_state_can_be_fixed(tofu: Tofu, gateway: Gatewa
     policy = {"kinds": ["service"], "require": "service.image.startsWith('registry.example/')"}
     gateway.ask("PUT", "/admission-policies/registry", policy)
 
-    assert "registry denied service web" in tofu.fail("plan")
+    assert "registry denied service web" in tofu.plan().output
     tofu.apply(web(image="registry.example/web:2"))
+
+
+@pytest.mark.parametrize("policy", [DENY_ALL, DEAD_WEBHOOK], ids=["rule", "dead webhook"])
+def test_a_policy_does_not_block_a_destroy(tofu: Tofu, gateway: Gateway, policy: object) -> None:
+    def named(name: str, fields: str = "") -> str:
+        return web(fields, "wait = false").replace('"web"', f'"{name}"')
+
+    tofu.apply("".join(map(named, ("drifted", "edited", "gone", "tainted"))))
+    gateway.ask("PATCH", "/services/drifted", {"labels": {"by": "hand"}})
+    gateway.ask("DELETE", "/services/gone")
+    tofu.succeed("taint", "warren_service.tainted")
+    tofu.write(
+        "".join(map(named, ("drifted", "gone", "tainted", "new"))) + named("edited", "init = true")
+    )
+    gateway.ask("PUT", "/admission-policies/strict", policy)
+
+    assert "admission policy strict" in tofu.plan().output
+    tofu.succeed("destroy", "-auto-approve")
+
+    assert gateway.names("services") == []
+
+
+@pytest.mark.parametrize("cause", ["renamed", "replaced", "tainted"])
+def test_a_service_stays_if_its_replacement_is_denied(
+    tofu: Tofu, gateway: Gateway, cause: str
+) -> None:
+    tofu.apply(web("", "wait = false"))
+    gateway.ask("PUT", "/admission-policies/strict", DENY_ALL)
+    if cause == "renamed":
+        tofu.write(web().replace('name = "web"', 'name = "site"'))
+    if cause == "tainted":
+        tofu.succeed("taint", WEB)
+
+    if cause == "replaced":
+        outputs = [tofu.fail("plan", f"-replace={WEB}")]
+    else:
+        outputs = [tofu.plan().output, tofu.fail("apply", "plan")]
+
+    assert all("admission policy strict denied" in each for each in outputs)
+    assert not gateway.ask("GET", "/services/web")["removing"]
+    tofu.succeed("destroy", "-auto-approve", "-refresh=false")
 
 
 def test_a_schema_and_its_objects_change_together(tofu: Tofu, gateway: Gateway) -> None:

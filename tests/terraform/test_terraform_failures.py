@@ -1,5 +1,7 @@
 """Tests what the provider says and keeps when an input, a rollout or a connection is bad."""
 
+import json
+import re
 import signal
 
 from warren.model.accesses import AccessRole
@@ -17,12 +19,13 @@ SHORT_TIMEOUTS = 'timeouts {\n create = "3s"\n update = "3s"\n}'
 def test_bad_arguments_fail_the_plan(tofu: Tofu, gateway: Gateway) -> None:
     resource = 'resource "warren_service" "web" {{\n name = "{}"\n manifest = {}\n}}'.format
     for text, message in {
-        web("replicas = -1"): "web.replicas: -1 is not between 0 and 10000",
+        web("replicas = -1"): "web.replicas: (value of replicas) is not between 0 and 10000",
         web("replica = 2"): "web.replica: unknown key",
         web("", 'ignore = ["env.A"]'): '"env.A" is not a top-level key',
         web("", 'ignore = ["replica"]'): 'ignore: "replica" is not a field',
         web("", 'timeouts { create = "5" }'): "Invalid Attribute Value Time Duration",
-        resource("web", '"image: web"'): "manifest: must be an object; for a YAML file, use",
+        resource("web", '"image: web"'): "manifest: must be an object; for YAML, use manifest_yaml",
+        web("", 'manifest_yaml = "{}"'): "set only one of manifest and manifest_yaml",
         resource("web/history", "{}"): 'name: "web/history" is not a valid name',
         resource("Web ?", '{ image = "a" }'): "Web ?",
         secret('manifest = { value = "x" }'): "the state would contain the secret's value",
@@ -41,6 +44,48 @@ def test_a_sensitive_value_is_not_shown_in_the_plan(tofu: Tofu) -> None:
 
     assert "Plan for service web" in output
     assert "hunter" not in output
+
+
+def test_a_warning_does_not_repeat_the_value_of_a_variable(tofu: Tofu, gateway: Gateway) -> None:
+    policy = {"kinds": ["service"], "require": "false", "action": "warn", "message": "no hunter2"}
+    gateway.ask("PUT", "/admission-policies/echo", policy)
+
+    output = tofu.apply(web('env = { KEY = sensitive("hunter2") }', "wait = false"))
+
+    assert "no (value of env.KEY)" in output
+    assert "hunter" not in output
+
+
+def test_an_error_does_not_repeat_a_value(tofu: Tofu, gateway: Gateway) -> None:
+    manifests = [
+        {"replicas": "hunter2"},
+        {"replicas": "hunter2 " * 20},
+        {"replicas": "a\nhunter2\t'\""},
+        {"replicas": 7654321},
+        {"env": ["KEY=hunter2"]},
+        {"env": {"KEY": [0.7654321]}},
+        {"stop_grace_period": "hunter2"},
+        {"placement": {"constraints": ["hunter2 == x"]}},
+        {"ports": [{"target": "80-hunter2"}]},
+        {"mounts": [{"source": "data", "target": "hunter2"}]},
+        {"mounts": [{"type": "tmpfs", "target": "/hunter2"}] * 2},
+    ]
+    texts = [json.dumps({"image": "web:1", **each}) for each in manifests]
+    arguments = [
+        *(f"manifest = sensitive({text})" for text in texts),
+        *(f"manifest_yaml = sensitive({json.dumps(text)})" for text in texts),
+    ]
+    tofu.write(
+        "".join(
+            f'resource "warren_service" "s{index}" {{\n name = "web"\n {each}\n}}\n'
+            for index, each in enumerate(arguments)
+        )
+    )
+
+    output = tofu.fail("plan")
+
+    assert output.count("Error: ") == len(arguments)
+    assert re.findall(r".{40}(?:hunt|7654).{20}", output) == []
 
 
 def test_a_name_that_exists_is_not_overwritten(tofu: Tofu, gateway: Gateway) -> None:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 )
 
@@ -14,6 +15,8 @@ type Error struct {
 	// Class is the name of Warren's error class. It is empty if the response is not the API's.
 	Class   string `json:"error"`
 	Message string `json:"message"`
+	// Path names the invalid value, if there is one.
+	Path string `json:"path"`
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -21,7 +24,20 @@ func (e *Error) Error() string { return e.Message }
 // IsNotFound reports whether the API itself says that the object does not exist. The 404 of a
 // reverse proxy, or of a manager that is too old to know the URL, says nothing about the object.
 func IsNotFound(err error) bool {
-	return hasClass(err, "NotFound") && !strings.HasPrefix(err.Error(), "no such endpoint")
+	return hasClass(err, "NotFound") && !isUnknownURL(err)
+}
+
+func isUnknownURL(err error) bool {
+	return hasClass(err, "NotFound") && strings.HasPrefix(err.Error(), "no such endpoint")
+}
+
+// PathOf returns the path of the value that the cluster rejected, or an empty string.
+func PathOf(err error) string {
+	var response *Error
+	if errors.As(err, &response) {
+		return response.Path
+	}
+	return ""
 }
 
 // IsConflict reports whether the object does not have the expected version.
@@ -32,6 +48,11 @@ func IsAlreadyExists(err error) bool { return hasClass(err, "AlreadyExists") }
 
 // IsInvalid reports whether the cluster rejected a value.
 func IsInvalid(err error) bool { return hasClass(err, "InvalidInput") }
+
+// IsUnparsable reports whether the cluster rejected a key or the type of a value, and not its meaning.
+func IsUnparsable(err error) bool { return IsInvalid(err) && unparsable.MatchString(err.Error()) }
+
+var unparsable = regexp.MustCompile(`unknown key|has no value|null is not|is not a string`)
 
 // IsDenied reports whether an admission policy denied the change, or its webhook failed.
 func IsDenied(err error) bool {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -13,6 +14,8 @@ type Metadata struct {
 	Owner    string `json:"owner"`
 	Removing bool   `json:"removing"`
 	Status   any    `json:"status"`
+	// CreatedAt tells apart objects that have had the same name. Release 0.3.0 omits it for some kinds.
+	CreatedAt string `json:"created_at"`
 }
 
 // Applied is the response to a write or its dry run.
@@ -94,6 +97,20 @@ func (c *Client) Metadata(ctx context.Context, path string) (Metadata, error) {
 func (c *Client) Manifest(ctx context.Context, path string) (map[string]any, error) {
 	var found map[string]any
 	err := c.Get(ctx, path, url.Values{"manifest": {"true"}}, &found)
+	return found, err
+}
+
+// ParseYAML returns a manifest in the form that Put accepts. The text may omit the name and the kind.
+func (c *Client) ParseYAML(ctx context.Context, collection, text, name, kind string) (map[string]any, error) {
+	body := map[string]string{"yaml": text, "name": name}
+	if kind != "" {
+		body["kind"] = kind
+	}
+	var found map[string]any
+	err := c.do(ctx, request{method: http.MethodPost, path: Path("manifests", collection), body: body}, &found)
+	if isUnknownURL(err) {
+		err = errors.New("the manager is too old to parse YAML: upgrade the cluster, or use manifest")
+	}
 	return found, err
 }
 

@@ -2,12 +2,8 @@ package manifest
 
 import (
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 )
-
-var plainKey = regexp.MustCompile(`^[\pL\pN_-]+$`)
 
 // Overlay returns the written manifest with the stored values at the changed paths.
 //
@@ -51,20 +47,4 @@ func copyKey(target, source map[string]any, key string) {
 	} else {
 		delete(target, key)
 	}
-}
-
-// childPath formats a path as the cluster does: `resources.limits` or `labels['a.b']`.
-func childPath(parent, key string) string {
-	switch {
-	case !plainKey.MatchString(key):
-		return parent + "['" + key + "']"
-	case parent == "":
-		return key
-	}
-	return parent + "." + key
-}
-
-func isWithin(path, parent string) bool {
-	rest, ok := strings.CutPrefix(path, parent)
-	return ok && (rest == "" || rest[0] == '.' || rest[0] == '[')
 }

@@ -30,7 +30,7 @@ func Decode(value attr.Value) (map[string]any, error) {
 	}
 	object, ok := data.(map[string]any)
 	if !ok {
-		return nil, errors.New(`must be an object; for a YAML file, use yamldecode(file("NAME.yml"))`)
+		return nil, errors.New("must be an object; for YAML, use manifest_yaml")
 	}
 	return object, nil
 }
@@ -130,36 +130,4 @@ func encodeEntries(data map[string]any, prior attr.Value) attr.Value {
 		}
 	}
 	return types.ObjectValueMust(kinds, values)
-}
-
-// WithoutNulls returns a copy without the keys whose value is null, which in Terraform means that
-// they are omitted. The values of the verbatim keys are left as they are.
-func WithoutNulls(manifest map[string]any, verbatim ...string) map[string]any {
-	result := withoutNulls(manifest).(map[string]any)
-	for _, key := range verbatim {
-		if manifest[key] != nil {
-			result[key] = manifest[key]
-		}
-	}
-	return result
-}
-
-func withoutNulls(data any) any {
-	switch data := data.(type) {
-	case map[string]any:
-		object := make(map[string]any, len(data))
-		for key, entry := range data {
-			if entry != nil {
-				object[key] = withoutNulls(entry)
-			}
-		}
-		return object
-	case []any:
-		items := make([]any, len(data))
-		for index, item := range data {
-			items[index] = withoutNulls(item)
-		}
-		return items
-	}
-	return data
 }

@@ -50,11 +50,3 @@ func TestAChangedMapStaysAMap(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
-
-func TestNullsAreOmittedExceptInVerbatimKeys(t *testing.T) {
-	got := WithoutNulls(parse(t, `{"a": null, "b": [{"c": null}], "spec": {"d": null}}`), "spec", "a")
-
-	if want := parse(t, `{"b": [{}], "spec": {"d": null}}`); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}

@@ -22,8 +22,8 @@ type kind struct {
 	hasValue bool
 	// hasData means that deleting an object deletes data, which `delete_data` must allow.
 	hasData bool
-	// verbatim lists the keys that hold arbitrary JSON, in which null is a value.
-	verbatim []string
+	// hasImages means that objects have the attribute `digests`.
+	hasImages bool
 	// valueKeys lists the keys that the cluster reports as the change `value`.
 	valueKeys []string
 	// wait returns when a write has taken effect, with warnings. It is nil if that is immediate.
@@ -32,7 +32,7 @@ type kind struct {
 	isReady func(context.Context, *cluster, object) (bool, error)
 }
 
-var serviceKind = kind{name: "service", collection: "services", wait: waitService, isReady: isServiceReady}
+var serviceKind = kind{name: "service", collection: "services", hasImages: true, wait: waitService, isReady: isServiceReady}
 
 var kinds = []kind{
 	serviceKind,
@@ -42,9 +42,9 @@ var kinds = []kind{
 	{name: "route", collection: "routes", wait: waitRoute},
 	{name: "import", collection: "imports"},
 	{name: "admission_policy", collection: "admission-policies"},
-	{name: "custom_resource_definition", collection: definitions, verbatim: []string{"schema"}},
+	{name: "custom_resource_definition", collection: definitions},
 	{
-		name: "custom_resource", collection: "custom-resources", isCustom: true, verbatim: []string{"spec"},
+		name: "custom_resource", collection: "custom-resources", isCustom: true,
 		wait: waitCustomResource, isReady: isCustomResourceReady,
 	},
 }

@@ -43,63 +43,105 @@ func (r *objectResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 	if req.Plan.Raw.IsNull() || resp.Diagnostics.HasError() {
 		return
 	}
-	isChanged := isUnknown || !req.Plan.Raw.Equal(req.State.Raw)
-	if r.cluster != nil && !isUnknown {
-		isChanged = r.check(ctx, req, config, prior, &resp.Diagnostics) || isChanged
+	if exists && config.id() == prior.id() {
+		config.createdAt = prior.createdAt
+		resp.Diagnostics.Append(setPrivate(ctx, resp.Private, keyExisting, prior.id())...)
 	}
-	if isChanged && !resp.Diagnostics.HasError() {
-		r.markChanged(ctx, config, resp)
+	var result checked
+	if r.cluster != nil && !isUnknown {
+		result = r.check(ctx, req, config, prior, resp)
+	}
+	if (result.isChanged || isUnknown || !req.Plan.Raw.Equal(req.State.Raw)) && !resp.Diagnostics.HasError() {
+		r.markChanged(ctx, config, result.digests, resp)
 	}
 }
 
-// check reports the errors and effects of a change, and whether the apply has anything to do.
+// checked is what a dry run adds to a plan.
+type checked struct {
+	// isChanged means that the apply has something to do, even if no argument has changed.
+	isChanged bool
+	digests   map[string]string
+}
+
+// check reports the errors and effects of a change.
 func (r *objectResource) check(
-	ctx context.Context, req resource.ModifyPlanRequest, config, prior object, report *diag.Diagnostics,
-) bool {
+	ctx context.Context, req resource.ModifyPlanRequest, config, prior object, resp *resource.ModifyPlanResponse,
+) checked {
+	report := &resp.Diagnostics
 	if config.id() != prior.id() {
-		applied, err := r.dryRunCreate(ctx, config, report)
-		r.describe(config, applied, err, report)
-		return true
+		return r.checkCreate(ctx, config, resp)
 	}
 	if err := r.checkOwner(prior.owner, config); err != nil {
 		report.AddError("Cannot change "+config.String(), err.Error())
-		return false
+		return checked{}
 	}
-	isNotReady := config.wait && hasFlag(ctx, req.Private, flagNotReady)
+	isNotReady := config.wait && getPrivate[bool](ctx, req.Private, keyNotReady)
 	isAdopted := prior.owner != r.cluster.owner
 	// The refresh has just made the same dry run, unless one of these holds.
 	if req.Plan.Raw.Equal(req.State.Raw) && len(config.value) == 0 && !isAdopted && !isNotReady &&
-		!hasFlag(ctx, req.Private, flagDiffers) {
-		return false
+		!getPrivate[bool](ctx, req.Private, keyDiffers) {
+		return checked{}
 	}
 	var applied api.Applied
-	body, err := config.updateBody(ctx, r.cluster, prior)
+	var body map[string]any
+	var digests map[string]string
+	err := config.parse(ctx, r.cluster)
 	if err == nil {
-		applied, err = r.cluster.Put(ctx, config.path(), body, r.dryRunOptions(config))
+		body, err = config.updateBody(ctx, r.cluster, prior)
 	}
-	r.describe(config, applied, err, report)
+	if err == nil {
+		refreshed := getPrivate[map[string]string](ctx, req.Private, keyDigests)
+		applied, digests, err = r.dryRun(ctx, config, body, r.dryRunOptions(config), refreshed)
+	}
+	r.describe(config, prior, applied, err, report)
 	if isNotReady && !applied.Changed {
 		report.AddWarning("The last apply of "+config.String()+" did not finish", "The next apply waits for it again.")
 	}
-	return err != nil || applied.Changed || isAdopted || isNotReady
+	return checked{isChanged: err != nil || applied.Changed || isAdopted || isNotReady, digests: digests}
 }
 
-func (r *objectResource) dryRunCreate(ctx context.Context, config object, report *diag.Diagnostics) (api.Applied, error) {
+func (r *objectResource) checkCreate(ctx context.Context, config object, resp *resource.ModifyPlanResponse) checked {
+	var applied api.Applied
+	var planned replacement
+	err := config.parse(ctx, r.cluster)
+	if err == nil {
+		applied, planned.Digests, err = r.dryRunCreate(ctx, config, &resp.Diagnostics)
+	}
+	r.describe(config, object{}, applied, err, &resp.Diagnostics)
+	if api.IsDenied(err) {
+		planned.Denial = config.explain(err)
+		// Terraform would not show a warning of this call.
+		if getPrivate[string](ctx, resp.Private, keyExisting) == config.id() && !resp.Diagnostics.HasError() {
+			resp.Diagnostics.AddError("Cannot replace "+config.String(), planned.Denial)
+		}
+	} else if len(planned.Digests) > 0 {
+		planned.Path, planned.Body = config.path(), config.body()
+	}
+	resp.Diagnostics.Append(setPrivate(ctx, resp.Private, keyReplacement, planned)...)
+	return checked{isChanged: true, digests: planned.Digests}
+}
+
+func (r *objectResource) dryRunCreate(
+	ctx context.Context, config object, report *diag.Diagnostics,
+) (api.Applied, map[string]string, error) {
 	options := r.dryRunOptions(config)
 	options.CreateOnly = true
-	applied, err := r.cluster.Put(ctx, config.path(), config.body(), options)
-	if !api.IsAlreadyExists(err) {
-		return applied, err
+	applied, digests, err := r.dryRun(ctx, config, config.body(), options, nil)
+	if _, isSuperseded := r.cluster.superseded.Load(config.path()); isSuperseded || !api.IsAlreadyExists(err) {
+		return applied, digests, err
 	}
 	// Terraform does not say whether it destroys the object first, as it does with a tainted one. That
 	// is possible only if the object is ours.
 	if existing, readErr := r.cluster.Metadata(ctx, config.path()); readErr != nil || existing.Owner != r.cluster.owner {
-		return applied, err
+		return applied, digests, err
 	}
 	report.AddWarning(fmt.Sprintf("The %s exists already", config),
-		"Unless this plan destroys it first, the apply will fail. "+importHint(config))
-	_, err = r.cluster.Put(ctx, config.path(), config.body(), r.dryRunOptions(config))
-	return api.Applied{}, err
+		"Unless this plan destroys it first, the apply will fail. "+config.importHint())
+	applied, digests, err = r.dryRun(ctx, config, config.body(), r.dryRunOptions(config), nil)
+	if err == nil && !applied.Changed {
+		err = r.checkPolicies(ctx, config, applied)
+	}
+	return api.Applied{}, digests, err
 }
 
 func (r *objectResource) dryRunOptions(config object) api.WriteOptions {
@@ -108,18 +150,22 @@ func (r *objectResource) dryRunOptions(config object) api.WriteOptions {
 
 // describe reports the result of a dry run. It names the changed fields without their values, since
 // only Terraform knows which values are sensitive.
-func (r *objectResource) describe(config object, applied api.Applied, err error, report *diag.Diagnostics) {
+func (r *objectResource) describe(config, prior object, applied api.Applied, err error, report *diag.Diagnostics) {
 	if err == nil && applied.After != nil {
 		err = config.checkIgnore(applied.After)
 	}
 	switch {
 	case err != nil && r.mayBeResolved(config, err):
 		report.AddWarning("The cluster would reject "+config.String()+" now",
-			err.Error()+"\n\nThe apply will fail unless another change in this plan resolves that first.")
+			config.explain(err, prior)+"\n\nThe apply will fail unless another change in this plan resolves that first.")
 	case err != nil:
-		report.AddError("Cannot apply "+config.String(), explain(config, err))
+		report.AddError("Cannot apply "+config.String(), config.explain(err, prior))
 	case applied.Changed:
-		lines := slices.Concat(applied.Plan, applied.Warnings)
+		var lines []string
+		if config.yaml != nil && prior.name != "" && len(applied.Changes) > 0 { // Terraform cannot show drift in the text.
+			lines = append(lines, "change "+strings.Join(applied.Paths(), ", "))
+		}
+		lines = slices.Concat(lines, applied.Plan, applied.Warnings)
 		for _, service := range sortedKeys(applied.Rollouts) {
 			lines = append(lines, "roll out service "+service)
 		}
@@ -127,14 +173,24 @@ func (r *objectResource) describe(config object, applied api.Applied, err error,
 			lines = append(lines, "store a new value")
 		}
 		if len(lines) > 0 {
-			report.AddWarning("Plan for "+config.String(), "  "+strings.Join(lines, "\n  "))
+			report.AddWarning("Plan for "+config.String(), "  "+config.report(lines, "\n  "))
 		}
 	}
 }
 
 // mayBeResolved reports whether an error can go away when other resources are applied. Each dry run
 // sees the cluster as it is now, so a port that moves between two services is still taken.
+//
+// A destroy starts with a plan that a provider cannot tell from a normal one. So what happens to the
+// cluster after an apply, such as a new policy, must not become an error here.
 func (r *objectResource) mayBeResolved(config object, err error) bool {
+	if api.IsDenied(err) {
+		return !r.cluster.failOnDenial
+	}
+	if api.IsAlreadyExists(err) {
+		_, isSuperseded := r.cluster.superseded.Load(config.path())
+		return isSuperseded
+	}
 	if api.IsInvalid(err) && r.kind.isCustom {
 		_, isSchemaChanging := r.cluster.planned.Load(api.Path(definitions, config.customKind))
 		return isSchemaChanging
@@ -143,11 +199,22 @@ func (r *objectResource) mayBeResolved(config object, err error) bool {
 }
 
 // markChanged makes Terraform plan an update even if no argument has changed.
-func (r *objectResource) markChanged(ctx context.Context, config object, resp *resource.ModifyPlanResponse) {
+func (r *objectResource) markChanged(
+	ctx context.Context, config object, digests map[string]string, resp *resource.ModifyPlanResponse,
+) {
 	set := func(name string, value any) {
 		resp.Diagnostics.Append(resp.Plan.SetAttribute(ctx, path.Root(name), value)...)
 	}
 	set("version", types.Int64Unknown())
+	set("created_at", types.StringUnknown())
+	if config.createdAt != "" {
+		set("created_at", config.createdAt)
+	}
+	if len(digests) > 0 {
+		set("digests", digests)
+	} else if r.kind.hasImages {
+		set("digests", types.MapUnknown(types.StringType))
+	}
 	if r.kind.isCustom {
 		set("status", types.DynamicUnknown())
 	}
@@ -179,16 +246,4 @@ func (r *objectResource) checkDestroy(prior object) error {
 		return fmt.Errorf("%s is owned by %s, not by %s: remove it from the state", prior, prior.owner, r.cluster.owner)
 	}
 	return nil
-}
-
-// explain adds to an error of the cluster what a user of Terraform can do about it.
-func explain(config object, err error) string {
-	if api.IsAlreadyExists(err) {
-		return err.Error() + "\n\n" + importHint(config)
-	}
-	return err.Error()
-}
-
-func importHint(config object) string {
-	return fmt.Sprintf("To manage the existing %s, import it with the ID %q.", config.kind.noun(), config.id())
 }

@@ -1,7 +1,12 @@
 package provider
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -15,19 +20,8 @@ import (
 	"github.com/cuemby/warren-ansible/extensions/terraform/internal/manifest"
 )
 
-// These flags in the private state tell the next plan what the attributes cannot.
-const (
-	// flagDiffers means that applying the manifest would change the object. That includes changes
-	// that no manifest shows, such as the version of a secret that the service follows.
-	flagDiffers = "differs"
-	// flagNotReady means that the last apply failed while waiting, and the object is still not ready.
-	flagNotReady = "not_ready"
-)
-
-type privateState interface {
-	GetKey(ctx context.Context, key string) ([]byte, diag.Diagnostics)
-	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
-}
+// errSuperseded means that the object in the state is gone, and another one has its name.
+var errSuperseded = errors.New("it was removed, and another object now has its name: plan again")
 
 // observation is an object as the cluster has it.
 type observation struct {
@@ -35,6 +29,8 @@ type observation struct {
 	// manifest is the written manifest, with the cluster's values where they differ.
 	manifest map[string]any
 	differs  bool
+	// digests holds the digests that the written tags have now, by image.
+	digests map[string]string
 }
 
 func (r *objectResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
@@ -44,41 +40,58 @@ func (r *objectResource) Read(ctx context.Context, req resource.ReadRequest, res
 	prior, err := r.load(ctx, req.State)
 	var seen observation
 	if err == nil {
-		seen, err = r.observe(ctx, prior)
+		seen, err = r.observe(ctx, &prior)
 	}
-	if api.IsNotFound(err) {
+	if errors.Is(err, errSuperseded) {
+		r.cluster.superseded.Store(prior.path(), true)
+	}
+	if isGone(err) {
 		resp.State.RemoveResource(ctx)
 		return
 	}
-	if err == nil && hasFlag(ctx, req.Private, flagNotReady) {
+	if err == nil && getPrivate[bool](ctx, req.Private, keyNotReady) {
 		var isReady bool
 		isReady, err = r.kind.isReady(ctx, r.cluster, prior)
-		resp.Diagnostics.Append(setFlag(ctx, resp.Private, flagNotReady, !isReady)...)
+		resp.Diagnostics.Append(setPrivate(ctx, resp.Private, keyNotReady, !isReady)...)
 	}
 	if err != nil {
-		resp.Diagnostics.AddError("Cannot read "+prior.String(), err.Error())
+		resp.Diagnostics.AddError("Cannot read "+prior.String(), prior.explain(err))
 		return
 	}
-	resp.Diagnostics.Append(seen.save(ctx, prior, &resp.State)...)
-	resp.Diagnostics.Append(setFlag(ctx, resp.Private, flagDiffers, seen.differs)...)
+	resp.Diagnostics.Append(seen.save(ctx, prior, &resp.State, resp.Private)...)
 }
+
+// metadata reads the version and owner of the object in the state, and never those of another one.
+func (o object) metadata(ctx context.Context, c *cluster) (api.Metadata, error) {
+	found, err := c.Metadata(ctx, o.path())
+	if err == nil && !o.isSameAs(found) {
+		return api.Metadata{}, errSuperseded
+	}
+	return found, err
+}
+
+func isGone(err error) bool { return api.IsNotFound(err) || errors.Is(err, errSuperseded) }
 
 // observe compares the written manifest with the cluster. A dry run does that, because only the
 // cluster knows which spellings of a value are equal.
-func (r *objectResource) observe(ctx context.Context, written object) (observation, error) {
-	metadata, err := r.cluster.Metadata(ctx, written.path())
+func (r *objectResource) observe(ctx context.Context, written *object) (observation, error) {
+	metadata, err := written.metadata(ctx, r.cluster)
 	if err != nil {
 		return observation{}, err
 	}
+	if err := written.parse(ctx, r.cluster); err != nil && !api.IsRejection(err) {
+		return observation{}, err
+	}
 	seen := observation{Metadata: metadata, manifest: written.manifest}
-	isComparable := written.version != 0
+	isComparable := written.version != 0 && written.manifest != nil
 	var applied api.Applied
 	if isComparable {
-		body, err := written.updateBody(ctx, r.cluster, written)
+		body, err := written.updateBody(ctx, r.cluster, *written)
 		if err != nil {
 			return seen, err
 		}
-		applied, err = r.cluster.Put(ctx, written.path(), body, api.WriteOptions{DryRun: true})
+		applied, err = written.put(ctx, r.cluster, body, api.WriteOptions{DryRun: true})
+		_, seen.digests = resolved(body, applied)
 		if err == nil && !applied.Changed || err != nil && !api.IsRejection(err) {
 			return seen, err
 		}
@@ -101,32 +114,31 @@ func (r *objectResource) observe(ctx context.Context, written object) (observati
 	return seen, nil
 }
 
+func (o observation) checksum() string {
+	data, _ := json.Marshal(o.manifest)
+	return fmt.Sprintf("%x", sha256.Sum256(data))
+}
+
 // save writes the observation to a state that holds the written manifest.
-func (o observation) save(ctx context.Context, written object, state *tfsdk.State) diag.Diagnostics {
+func (o observation) save(ctx context.Context, written object, state *tfsdk.State, private privateState) diag.Diagnostics {
 	var problems diag.Diagnostics
 	set := func(name string, value any) { problems.Append(state.SetAttribute(ctx, path.Root(name), value)...) }
 	set("id", written.id())
+	set("created_at", cmp.Or(written.createdAt, o.CreatedAt))
 	set("owner", o.Owner)
 	set("version", o.Version)
 	if written.kind.isCustom {
 		set("status", types.DynamicValue(manifest.Encode(o.Status, nil)))
 	}
-	if !reflect.DeepEqual(o.manifest, written.manifest) {
+	problems.Append(setPrivate(ctx, private, keyDiffers, o.differs)...)
+	problems.Append(setPrivate(ctx, private, keyDigests, o.digests)...)
+	problems.Append(setPrivate(ctx, private, keyReplacement, nil)...)
+	if written.yaml != nil {
+		problems.Append(setPrivate(ctx, private, keyChecksum, o.checksum())...)
+	} else if !reflect.DeepEqual(o.manifest, written.manifest) {
 		var prior types.Dynamic
 		problems.Append(state.GetAttribute(ctx, path.Root("manifest"), &prior)...)
 		set("manifest", types.DynamicValue(manifest.Encode(o.manifest, prior)))
 	}
 	return problems
-}
-
-func hasFlag(ctx context.Context, private privateState, flag string) bool {
-	value, _ := private.GetKey(ctx, flag)
-	return len(value) > 0
-}
-
-func setFlag(ctx context.Context, private privateState, flag string, isSet bool) diag.Diagnostics {
-	if isSet {
-		return private.SetKey(ctx, flag, []byte("true"))
-	}
-	return private.SetKey(ctx, flag, nil)
 }

@@ -55,6 +55,12 @@ func (r *objectResource) Schema(ctx context.Context, _ resource.SchemaRequest, r
 		"manifest": schema.DynamicAttribute{
 			Optional: true, Description: "The fields of the object, as in YAML. Omitted ones get their defaults.",
 		},
+		"manifest_yaml": schema.StringAttribute{
+			Optional: true, Description: "The manifest as YAML text, which the cluster reads as `warren apply` does.",
+		},
+		"created_at": schema.StringAttribute{
+			Computed: true, Description: "The time of creation, which tells the object from a later one with its name.",
+		},
 		"ignore": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
 			Description: "Top-level keys of the manifest that keep the cluster's value once the object exists.",
@@ -66,6 +72,12 @@ func (r *objectResource) Schema(ctx context.Context, _ resource.SchemaRequest, r
 	}
 	if r.kind.wait != nil {
 		attributes["wait"] = flag("Whether to wait until a change has taken effect. Default: true.")
+	}
+	if r.kind.hasImages {
+		attributes["digests"] = schema.MapAttribute{
+			Computed: true, ElementType: types.StringType,
+			Description: "The digests that the last apply added to the tags of images, by path.",
+		}
 	}
 	if r.kind.isCustom {
 		attributes["kind"] = identifier("The name of the custom resource definition.")

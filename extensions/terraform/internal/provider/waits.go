@@ -126,8 +126,8 @@ func waitCustomResource(ctx context.Context, c *cluster, resource object, _ api.
 
 func waitGone(ctx context.Context, c *cluster, removed object) error {
 	return poll(ctx, func() (string, error) {
-		_, err := c.Metadata(ctx, removed.path())
-		if api.IsNotFound(err) {
+		_, err := removed.metadata(ctx, c)
+		if isGone(err) {
 			return "", nil
 		}
 		if removed.kind.isCustom {
