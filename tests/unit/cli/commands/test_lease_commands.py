@@ -108,6 +108,8 @@ def test_the_deferred_removals_of_an_apply_need_its_lease(
 def test_a_ranking_is_written_only_under_a_lease_that_is_held(warren: Run) -> None:
     claims = [warren(*LEASE, "take", "--break-because", "test").out.strip() for _ in range(2)]
 
+    planned = warren("ranking", "set", "idle", "--lease", claims[0], "--dry-run")
     lost, held = (warren("ranking", "set", "idle", "--lease", each) for each in claims)
 
+    assert planned == lost
     assert ("was lost" in lost.err, held.code) == (True, 0)
