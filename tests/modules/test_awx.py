@@ -267,11 +267,11 @@ BAD: dict[str, tuple[str, dict[str, Any], str]] = {
         {"service_name": "shop", "remove_wait_timeout": "soon"},
         "remove_wait_timeout: 'soon' is not a number",
     ),
-    "mapping": ("deploy_service", {"service": "shop"}, "service: 'shop' is not a mapping"),
+    "mapping": ("deploy_service", {"service": "shop"}, "service: the value is not a mapping"),
     "list": (
         "rotate_mesh_keys",
         {"warren_mesh_key_nodes": "[a"},
-        "warren_mesh_key_nodes: '[a' is not a list",
+        "warren_mesh_key_nodes: the value is not a list",
     ),
 }
 

@@ -68,7 +68,7 @@ def test_the_playbooks_plan_apply_and_report_drift(client, declaration, playbook
     client.delete_custom_resource(KIND, "orders", force=True)
     drift = playbook("drift.yml", "-e", f"drift_src={declaration}")
 
-    assert '+spec.version: "16.10"' in planned.stdout
+    assert "+spec.version: (hidden)" in planned.stdout
     assert KIND not in defined
     assert "custom-resource database/orders: changed" in applied.stdout
     assert "changed=0" in again.stdout

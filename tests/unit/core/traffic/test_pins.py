@@ -227,7 +227,7 @@ class TestStepWithoutTraffic:
         ),
         (
             policy(pin=Pin(cookies={"canary": "a;b"})),
-            "web.update.pin.cookies.canary: 'a;b' is not a cookie value (no spaces, quotes, "
+            "web.update.pin.cookies.canary: the value is not a cookie value (no spaces, quotes, "
             "commas or semicolons)",
         ),
         (
