@@ -233,6 +233,11 @@ options:
       - Peered cluster that orders the host's certificate; this cluster imports
         it, and answers that cluster's ACME challenges for the host.
     type: str
+  subpaths_only:
+    description:
+      - Match only the paths below path, such as /a/ and /a/b, but not /a itself.
+      - Defaults to V(false) when the route is created.
+    type: bool
   service:
     description:
       - Service that receives the requests.

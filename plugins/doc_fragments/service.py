@@ -729,6 +729,11 @@ options:
           - Peered cluster that orders the host's certificate; this cluster imports
             it, and answers that cluster's ACME challenges for the host.
         type: str
+      subpaths_only:
+        description:
+          - Match only the paths below path, such as /a/ and /a/b, but not /a itself.
+        type: bool
+        default: false
   aliases:
     description:
       - Additional DNS names by which tasks in the same stack resolve the service.

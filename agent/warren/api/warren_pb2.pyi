@@ -2100,6 +2100,7 @@ class Route(_message.Message):
     PATH_MATCH_FIELD_NUMBER: _builtins.int
     TLS_EXPORT_TO_FIELD_NUMBER: _builtins.int
     TLS_FROM_FIELD_NUMBER: _builtins.int
+    SUBPATHS_ONLY_FIELD_NUMBER: _builtins.int
     host: _builtins.str
     path: _builtins.str
     strip_path: _builtins.bool
@@ -2121,6 +2122,7 @@ class Route(_message.Message):
     compression: _builtins.bool
     path_match: Global___PathMatch.ValueType
     tls_from: _builtins.str
+    subpaths_only: _builtins.bool
     @_builtins.property
     def allow(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -2172,10 +2174,11 @@ class Route(_message.Message):
         path_match: Global___PathMatch.ValueType = ...,
         tls_export_to: _abc.Iterable[_builtins.str] | None = ...,
         tls_from: _builtins.str = ...,
+        subpaths_only: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_export_to", b"tls_export_to", "tls_from", b"tls_from", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "request_headers", b"request_headers", "response_headers", b"response_headers", "strip_path", b"strip_path", "subpaths_only", b"subpaths_only", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_export_to", b"tls_export_to", "tls_from", b"tls_from", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
     _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015
@@ -21975,6 +21978,7 @@ class NamedRoute(_message.Message):
     LABELS_FIELD_NUMBER: _builtins.int
     TLS_EXPORT_TO_FIELD_NUMBER: _builtins.int
     TLS_FROM_FIELD_NUMBER: _builtins.int
+    SUBPATHS_ONLY_FIELD_NUMBER: _builtins.int
     host: _builtins.str
     path: _builtins.str
     strip_path: _builtins.bool
@@ -21999,6 +22003,7 @@ class NamedRoute(_message.Message):
     service: _builtins.str
     redirect: _builtins.str
     tls_from: _builtins.str
+    subpaths_only: _builtins.bool
     @_builtins.property
     def allow(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -22056,10 +22061,11 @@ class NamedRoute(_message.Message):
         labels: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         tls_export_to: _abc.Iterable[_builtins.str] | None = ...,
         tls_from: _builtins.str = ...,
+        subpaths_only: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "forward_auth", b"forward_auth", "hsts", b"hsts", "rate_limit", b"rate_limit", "timeout", b"timeout"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "labels", b"labels", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "name", b"name", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_export_to", b"tls_export_to", "tls_from", b"tls_from", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth", "_hsts", b"_hsts", "_rate_limit", b"_rate_limit", "affinity", b"affinity", "allow", b"allow", "allow_preflight", b"allow_preflight", "client_ca_secret", b"client_ca_secret", "compression", b"compression", "default_certificate", b"default_certificate", "error_pages", b"error_pages", "forward_auth", b"forward_auth", "host", b"host", "hsts", b"hsts", "labels", b"labels", "maintenance", b"maintenance", "max_body_size", b"max_body_size", "max_requests", b"max_requests", "name", b"name", "path", b"path", "path_match", b"path_match", "port", b"port", "protocol", b"protocol", "proxy_protocol", b"proxy_protocol", "rate_limit", b"rate_limit", "redirect", b"redirect", "request_headers", b"request_headers", "response_headers", b"response_headers", "service", b"service", "strip_path", b"strip_path", "subpaths_only", b"subpaths_only", "task_ca_secret", b"task_ca_secret", "task_server_name", b"task_server_name", "timeout", b"timeout", "tls", b"tls", "tls_export_to", b"tls_export_to", "tls_from", b"tls_from", "tls_secret", b"tls_secret", "users_secret", b"users_secret"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__forward_auth: _TypeAlias = _typing.Literal["forward_auth"]  # noqa: Y015
     _WhichOneofArgType__forward_auth: _TypeAlias = _typing.Literal["_forward_auth", b"_forward_auth"]  # noqa: Y015
@@ -22126,6 +22132,7 @@ class EdgeRoute(_message.Message):
     EXTENDED_FIELD_NUMBER: _builtins.int
     IS_IMPORTED_FIELD_NUMBER: _builtins.int
     THUMBPRINT_FIELD_NUMBER: _builtins.int
+    LATEST_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     service: _builtins.str
     target: _builtins.int
@@ -22137,6 +22144,8 @@ class EdgeRoute(_message.Message):
     def route(self) -> Global___Route: ...
     @_builtins.property
     def extended(self) -> Global___Route: ...
+    @_builtins.property
+    def latest(self) -> Global___Route: ...
     def __init__(
         self,
         *,
@@ -22149,14 +22158,20 @@ class EdgeRoute(_message.Message):
         extended: Global___Route | None = ...,
         is_imported: _builtins.bool = ...,
         thumbprint: _builtins.str = ...,
+        latest: Global___Route | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_extended", b"_extended", "extended", b"extended", "route", b"route"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_extended", b"_extended", "_latest", b"_latest", "extended", b"extended", "latest", b"latest", "route", b"route"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_extended", b"_extended", "certificate", b"certificate", "extended", b"extended", "id", b"id", "is_imported", b"is_imported", "redirect", b"redirect", "route", b"route", "service", b"service", "target", b"target", "thumbprint", b"thumbprint"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_extended", b"_extended", "_latest", b"_latest", "certificate", b"certificate", "extended", b"extended", "id", b"id", "is_imported", b"is_imported", "latest", b"latest", "redirect", b"redirect", "route", b"route", "service", b"service", "target", b"target", "thumbprint", b"thumbprint"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__extended: _TypeAlias = _typing.Literal["extended"]  # noqa: Y015
     _WhichOneofArgType__extended: _TypeAlias = _typing.Literal["_extended", b"_extended"]  # noqa: Y015
+    _WhichOneofReturnType__latest: _TypeAlias = _typing.Literal["latest"]  # noqa: Y015
+    _WhichOneofArgType__latest: _TypeAlias = _typing.Literal["_latest", b"_latest"]  # noqa: Y015
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__extended) -> _WhichOneofReturnType__extended | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__latest) -> _WhichOneofReturnType__latest | None: ...
 
 Global___EdgeRoute: _TypeAlias = EdgeRoute  # noqa: Y015
 

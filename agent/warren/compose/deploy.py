@@ -30,6 +30,7 @@ from warren.model import containers, declarations
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.dependencies import DependencyCondition
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, WaitFailed
+from warren.model.features import Feature
 from warren.model.records import replace
 from warren.model.routes import Route
 from warren.model.services import MountSpec, ServiceSpec
@@ -39,7 +40,8 @@ from warren.model.views import Change, ServiceApplied, ServiceView, VolumeApplie
 from warren.state import versions
 
 _ROUTE_OPTIONS_SINCE = versions.FIELDS_SINCE[Route, "forward_auth"]
-"""The command version from which managers know all route keys that the converter writes."""
+"""The command version from which managers know the route keys that the converter needs."""
+_SUBPATHS_SINCE = versions.FIELDS_SINCE[Route, "subpaths_only"]
 _IMAGE_VOLUMES_SINCE = versions.FIELDS_SINCE[ServiceSpec, "keep_image_volumes"]
 _STARTED = Change(path="state", before="exited", after="running")
 
@@ -102,12 +104,15 @@ def _ingress(client: Client, project: Project) -> Ingress:
     cluster = client.get_cluster()
     specs = (view.service.spec for view in client.list_services(summary=True))
     own = {spec.name for spec in specs if spec.stack == stack(project)}
+    edges = [view.node for view in client.list_nodes() if view.node.spec.edge]
     return Ingress(
-        has_edges=any(view.node.spec.edge for view in client.list_nodes()),
+        has_edges=bool(edges),
         has_acme=bool(cluster.spec.acme.email),
         has_private_ca=bool(cluster.spec.acme.directory),
         has_dns_hook=bool(cluster.spec.acme.dns_hook),
         is_outdated=cluster.commands_version < _ROUTE_OPTIONS_SINCE,
+        has_subpaths=cluster.commands_version >= _SUBPATHS_SINCE
+        and all(Feature.SUBPATH_ROUTES.value in each.description.features for each in edges),
         routes=tuple(
             view.spec
             for view in client.list_routes()

@@ -34,11 +34,16 @@ class EdgeRoute:
     """True if `service` is an import without a local service."""
     thumbprint: str = ""
     """The ACME account thumbprint of the peer in the route's `tls_from`, once it is known."""
+    latest: Route | None = None
+    """The declared route, if it has settings that workers of 0.3 would ignore: `subpaths_only`.
+
+    `extended` is then in maintenance mode too.
+    """
 
     @property
     def declared(self) -> Route:
         """The route as the user declared it."""
-        return self.extended or self.route
+        return self.latest or self.extended or self.route
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -35,6 +35,7 @@ class Feature(Enum):
     IMAGE_VOLUMES = "reporting image volumes"
     OPTIONAL_SIDECARS = "optional sidecars"
     NODE_PROTECTION = "node protection"
+    SUBPATH_ROUTES = "routes with subpaths_only"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))

@@ -284,6 +284,9 @@ class Route:
             "answers that cluster's ACME challenges for the host"
         ),
     ] = ""
+    subpaths_only: Annotated[
+        bool, FieldDoc("match only the paths below path, such as /a/ and /a/b, but not /a itself")
+    ] = False
 
     def __post_init__(self) -> None:
         """Normalizes the host and path, so that they are stored and compared in one form."""
@@ -319,7 +322,7 @@ class Route:
     def needs_current_worker(self) -> bool:
         """True if a worker that ignores the newer options would serve the route unsafely."""
         return (
-            bool(self.forward_auth or self.client_ca_secret)
+            bool(self.forward_auth or self.client_ca_secret or self.subpaths_only)
             or self.path_match is not PathMatch.SEGMENTS
             or self.tls is RouteTls.PASSTHROUGH
             or self.protocol is RouteProtocol.HTTPS

@@ -267,6 +267,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (ClusterSpec, "protect_nodes"): 7,
     (Rollout, "lost_proxy"): 7,
     (Cluster, "former_peers"): 7,
+    **{(kind, "subpaths_only"): 7 for kind in (Route, NamedRoute)},
     (ImportSpec, "stack"): 7,
     (ImportSpec, "aliases"): 7,
     **{(NodeDescription, name): 7 for name in ("public_address", "keepalive_peers")},

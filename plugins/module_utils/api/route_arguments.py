@@ -37,6 +37,7 @@ ROUTE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "path_match": {"type": "str", "choices": ["segments", "prefix", "exact"]},
     "tls_export_to": {"type": "list", "elements": "str"},
     "tls_from": {"type": "str"},
+    "subpaths_only": {"type": "bool"},
     "service": {"type": "str"},
     "redirect": {"type": "str"},
     "labels": {"type": "dict"},

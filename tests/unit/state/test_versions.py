@@ -233,6 +233,7 @@ def test_no_command_produces_a_state_newer_than_its_version(
     [
         ({"strip_path": True}, 5),
         ({"compression": True}, 6),
+        ({"subpaths_only": True}, 7),
         ({"tls": RouteTls.PASSTHROUGH}, 6),
         ({"protocol": RouteProtocol.HTTPS}, 6),
     ],

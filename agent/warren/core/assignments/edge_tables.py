@@ -97,7 +97,11 @@ def _for_older_workers(edge_route: EdgeRoute) -> EdgeRoute:
     if not route.needs_current_worker:
         return edge_route
     placeholder = Route(host=route.host, path=route.path, maintenance=True)
-    return replace(edge_route, route=placeholder, extended=route)
+    if not route.subpaths_only:
+        return replace(edge_route, route=placeholder, extended=route)
+    # The access rules stay, so that no other spelling of the path reaches an open route.
+    closed = replace(route, maintenance=True, subpaths_only=False)
+    return replace(edge_route, route=placeholder, extended=closed, latest=route)
 
 
 def _service_routes(state: ClusterState, service: Service) -> Iterator[EdgeRoute]:

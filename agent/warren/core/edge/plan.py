@@ -130,7 +130,7 @@ def plan(
         inputs = (edge_route, traffic, auth_traffic, is_guarded, *_secrets_of(edge_route, secrets))
         part = known.get(route_id)
         if part is None or part.inputs != inputs:
-            declared = replace(edge_route, route=edge_route.declared, extended=None)
+            declared = replace(edge_route, route=edge_route.declared, extended=None, latest=None)
             part = _plan_route(declared, services, secrets, before, inputs)
             if is_guarded and part.site is not None:
                 part = replace(part, site=replace(part.site, is_guarded=True))

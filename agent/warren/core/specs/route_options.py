@@ -41,6 +41,11 @@ def check(route: Route, path: str) -> None:
         raise InvalidInput("requires users_secret or forward_auth", path=f"{path}.allow_preflight")
     if route.path_match is not PathMatch.SEGMENTS and route.strip_path:
         raise InvalidInput("cannot be used with strip_path", path=f"{path}.path_match")
+    if route.subpaths_only and route.path_match is not PathMatch.SEGMENTS:
+        message = f"cannot be used with path_match {route.path_match.value}"
+        raise InvalidInput(message, path=f"{path}.subpaths_only")
+    if route.subpaths_only and route.path == "/":
+        raise InvalidInput("requires a path other than /", path=f"{path}.subpaths_only")
     _check_range(route.timeout, _TIMEOUT, f"{path}.timeout")
     if route.rate_limit is not None:
         _check_range(route.rate_limit.per, _PERIOD, f"{path}.rate_limit.per")

@@ -14,6 +14,7 @@ from warren.core.federation import public_names, sources
 from warren.model.certificates import CertificateState
 from warren.model.edges import EdgeReport
 from warren.model.errors import NotFound
+from warren.model.features import Feature
 from warren.model.route_views import RouteView
 from warren.model.routes import NamedRoute, Route
 from warren.model.services import Protocol, ServiceSpec
@@ -134,6 +135,11 @@ class _ViewBuilder:
         self._state = state
         self._now = now
         self._has_edges = bool(routes.edge_nodes(state))
+        self._without_subpaths = {
+            node.spec.name
+            for node in state.nodes.values()
+            if Feature.SUBPATH_ROUTES.value not in node.description.features
+        }
         self._reports = sorted(reports.items())
         working = {name: report for name, report in reports.items() if not report.down}
         self._applied = min((applied[name] for name in working if name in applied), default=None)
@@ -187,7 +193,8 @@ class _ViewBuilder:
         nodes: dict[str, list[str]] = {}
         for name, report in self._reports:
             problem = report.down or report.problems.get(id_, "")
-            if spec.needs_current_worker and not report.supports_extended:
+            lacks_subpaths = spec.subpaths_only and name in self._without_subpaths
+            if lacks_subpaths or (spec.needs_current_worker and not report.supports_extended):
                 problem = problem or (
                     "this node's version of Warren is too old for the route: upgrade it"
                 )

@@ -15,7 +15,7 @@ from warren.model.ingress import ProxyConfig, Site
 from warren.model.routes import PathMatch, Route
 from warren.model.web_addresses import patterns_for
 
-PATH_END = "/?"
+PATH_END = "?"
 """The text that marks the end of a path in a lookup. A path cannot contain a question mark."""
 
 
@@ -23,8 +23,8 @@ PATH_END = "/?"
 class PathTarget:
     """A route of a host."""
 
-    prefix: str
-    """The path, as `route_prefix` returns it."""
+    prefixes: tuple[str, ...]
+    """The paths, as `route_prefixes` returns them."""
     site: Site | None
     """The route's site, or None if the route is not served."""
 
@@ -37,11 +37,13 @@ class PathTarget:
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PathGuard:
     """The handling of a request whose canonical path is below `prefix`, but whose literal path
-    selects a route with a different prefix.
+    selects a different route.
     """
 
     prefix: bytes
     """The prefix in canonical form."""
+    route: bytes
+    """The first prefix of the route that `prefix` belongs to, in canonical form."""
     is_needed: bool
     """False if no interpretation of such a path reaches a restricted route."""
     site: str = ""
@@ -54,15 +56,20 @@ def reachable(config: ProxyConfig) -> Mapping[str, tuple[PathTarget, ...]]:
     for site in config.sites.values():
         route = site.route.route
         if not route.takes_other_tls:
-            own.setdefault(route.host, []).append(PathTarget(prefix=route_prefix(route), site=site))
+            target = PathTarget(prefixes=route_prefixes(route), site=site)
+            own.setdefault(route.host, []).append(target)
     for host, path in sorted(config.unserved):
-        own.setdefault(host, []).append(PathTarget(prefix=prefix_of(path), site=None))
+        own.setdefault(host, []).append(PathTarget(prefixes=segment_prefixes(path), site=None))
     found = {}
     for host in own:
         targets: list[PathTarget] = []
         for pattern in patterns_for(host):
-            taken = tuple(each.prefix for each in targets)
-            targets += (each for each in own.get(pattern, ()) if not each.prefix.startswith(taken))
+            taken = tuple(prefix for each in targets for prefix in each.prefixes)
+            targets += (
+                each
+                for each in own.get(pattern, ())
+                if not all(prefix.startswith(taken) for prefix in each.prefixes)
+            )
         found[host] = tuple(targets)
     return found
 
@@ -71,13 +78,17 @@ def guards(targets: tuple[PathTarget, ...]) -> tuple[PathGuard, ...]:
     """Returns the path guards of one host. It needs none if it has one route or no restrictions."""
     if len(targets) < 2 or not any(each.is_restricted for each in targets):
         return ()
-    restricted: dict[bytes, list[PathTarget]] = {canonical(each.prefix): [] for each in targets}
-    for each in targets:
-        if each.is_restricted:
-            restricted[canonical(each.prefix)].append(each)
+    routes: dict[bytes, bytes] = {}
+    restricted: dict[bytes, list[PathTarget]] = {}
+    # An exact path takes precedence over the same path of a route that matches by segments.
+    for each in sorted(targets, key=lambda each: len(each.prefixes)):
+        for prefix in map(canonical, each.prefixes):
+            routes.setdefault(prefix, canonical(each.prefixes[0]))
+            if each.is_restricted:
+                restricted.setdefault(prefix, []).append(each)
     return tuple(
-        _guard(prefix, [each for above in _prefixes(prefix) for each in restricted.get(above, ())])
-        for prefix in sorted(restricted)
+        _guard(prefix, route, [e for above in _prefixes(prefix) for e in restricted.get(above, ())])
+        for prefix, route in sorted(routes.items())
     )
 
 
@@ -87,16 +98,18 @@ def client_ca(targets: tuple[PathTarget, ...]) -> str:
     return next(filter(None, secrets), "")
 
 
-def route_prefix(route: Route) -> str:
-    """Returns the text that the route's paths start with, once `PATH_END` is appended to them."""
+def route_prefixes(route: Route) -> tuple[str, ...]:
+    """Returns the texts that the route's paths start with, once `PATH_END` is appended to them."""
     if route.path_match is PathMatch.EXACT:
-        return route.path + PATH_END
-    return route.path if route.path_match is PathMatch.PREFIX else prefix_of(route.path)
+        return (route.path + PATH_END,)
+    if route.path_match is PathMatch.PREFIX and route.path != "/":
+        return (route.path,)
+    return (f"{route.path}/",) if route.subpaths_only else segment_prefixes(route.path)
 
 
-def prefix_of(path: str) -> str:
-    """Adds a trailing slash, so that `/api/` matches `/api/x/` but not `/apix/`."""
-    return f"{path.rstrip('/')}/"
+def segment_prefixes(path: str) -> tuple[str, str]:
+    """Returns the prefixes that match `/api/x` and `/api`, but not `/apix`."""
+    return f"{path.rstrip('/')}/", path.rstrip("/") + PATH_END
 
 
 def canonical(path: str) -> bytes:
@@ -110,9 +123,9 @@ def _prefixes(prefix: bytes) -> Iterator[bytes]:
     return (prefix[: end + 1] for end in range(len(prefix)))
 
 
-def _guard(prefix: bytes, restricted: list[PathTarget]) -> PathGuard:
+def _guard(prefix: bytes, route: bytes, restricted: list[PathTarget]) -> PathGuard:
     site = restricted[0].site if len(restricted) == 1 else None
     # strip_path removes a fixed number of bytes, so it needs the literal prefix.
     if site is None or (site.route.route.strip_path and site.route.route.path != "/"):
-        return PathGuard(prefix=prefix, is_needed=bool(restricted))
-    return PathGuard(prefix=prefix, is_needed=True, site=site.name)
+        return PathGuard(prefix=prefix, route=route, is_needed=bool(restricted))
+    return PathGuard(prefix=prefix, route=route, is_needed=True, site=site.name)

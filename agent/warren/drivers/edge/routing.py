@@ -65,14 +65,15 @@ class Routing:
         """Returns the maps that the rules read, by file name."""
         config = self._served
         routes = [
-            (site.route.route.host, hosts.route_prefix(site.route.route), target(site))
+            (site.route.route.host, hosts.route_prefixes(site.route.route), target(site))
             for site in config.sites.values()
             if not site.route.route.takes_other_tls
         ]
         routes += (
-            (host, hosts.prefix_of(path), UNSERVED) for host, path in sorted(config.unserved)
+            (host, hosts.segment_prefixes(path), UNSERVED) for host, path in sorted(config.unserved)
         )
-        found = {"routes.map": map_file((host + prefix, to) for host, prefix, to in routes)}
+        entries = ((host + each, to) for host, prefixes, to in routes for each in prefixes)
+        found = {"routes.map": map_file(entries)}
         if not self._is_guarded:
             return found
         return found | {
@@ -86,7 +87,7 @@ class Routing:
                 for guard in guards
             ),
             "prefixes.map": map_file(
-                (to, _hex(hosts.canonical(prefix))) for _, prefix, to in routes
+                (to, _hex(hosts.canonical(prefixes[0]))) for _, prefixes, to in routes
             ),
         }
 
@@ -143,7 +144,7 @@ def _compare(condition: str) -> Iterator[str]:
 
 
 def _guard_value(guard: hosts.PathGuard) -> str:
-    return f"{_hex(guard.prefix)}:{guard.site}" if guard.is_needed else NOTHING
+    return f"{_hex(guard.route)}:{guard.site}" if guard.is_needed else NOTHING
 
 
 def _hex(data: bytes) -> str:

@@ -1,4 +1,4 @@
-"""Tests `path_match` and the catch-all passthrough route with a real HAProxy."""
+"""Tests `path_match`, `subpaths_only` and the catch-all passthrough route with a real HAProxy."""
 
 from dataclasses import replace
 
@@ -41,6 +41,33 @@ async def test_an_exact_path_opens_nothing_below_it(edge):
     expected = dict.fromkeys(("/", "/?a=b", "/a/up", "/a/up?a=b"), 200) | {"/b": 404}
     expected |= dict.fromkeys(("/a", "/a/up/", "/a/up/b", "/a/ups", "/a/up/%3F", "/a/up/../b"), 403)
     assert await statuses(expected) == expected
+
+
+@pytest.mark.parametrize("host", ["shop.example", "*.example", "*"])
+async def test_open_subpaths_leave_their_path_to_a_restricted_route(edge, host):
+    public = {**OPEN, "path": "/a/", "subpaths_only": True}
+    await apply(edge, web({**CLOSED, "host": host}, public))
+
+    closed = ("/", "/a", "/a?b=/", "/ab", "/a;b", "/A", "/%61", "/a%2f", "/a%3F", "/a/../a")
+    expected = dict.fromkeys(closed, 403) | dict.fromkeys(("/a/", "/a/?b", "/a/b", "/a/b/"), 200)
+    assert await statuses(expected) == expected
+
+
+async def test_restricted_subpaths_are_covered_in_any_spelling(edge):
+    await apply(edge, web(OPEN, {**CLOSED, "path": "/a", "subpaths_only": True}))
+
+    closed = ("/a/", "/a/b", "//a/b", "/A/", "/%61/b", "/a%2fb", "/a;b/c", "/b/../a/")
+    expected = dict.fromkeys(closed, 403) | dict.fromkeys(("/", "/a", "/a?b", "/ab"), 200)
+    assert await statuses(expected) == expected
+
+
+async def test_subpaths_are_stripped_and_leave_their_path_to_the_wildcard(edge):
+    below = {**OPEN, "subpaths_only": True, "strip_path": True}
+    wildcard = {**CLOSED, "host": "*.example", "path": "/b"}
+    await apply(edge, web({**below, "path": "/a"}, {**below, "path": "/b"}, wildcard))
+
+    assert await statuses(("/a", "/b", "/B")) == {"/a": 404, "/b": 403, "/B": 403}
+    assert [(await ask(path=path)).heard["path"] for path in ("/a/", "/b/c")] == ["/", "/c"]
 
 
 async def test_the_catch_all_routes_get_what_no_other_route_serves(edge):

@@ -74,6 +74,7 @@ def _routes(random):
     return [
         {"host": host, "path": path, "tls": "off", "strip_path": random.random() < 0.3}
         | {"request_headers": {"X-Route": str(number)}, **random.choice(rules)}
+        | {"subpaths_only": path != "/" and number % 3 == 0}
         for number, (host, path) in enumerate(random.sample(addresses, 12))
     ]
 
@@ -111,7 +112,9 @@ def _route(routes, host, path):
         matching = [
             route
             for route in routes
-            if route["host"] == pattern and f"{path}/".startswith(f"{route['path'].rstrip('/')}/")
+            if route["host"] == pattern
+            and f"{path}/".startswith(f"{route['path'].rstrip('/')}/")
+            and not (route["subpaths_only"] and path == route["path"])
         ]
         if matching:
             return max(matching, key=lambda route: len(route["path"]))
@@ -175,7 +178,10 @@ def _readings(path):
         lambda text: text.lower().replace("\\", "/"),
         lambda text: re.sub(";[^/]*|[#\0].*", "", text),
         lambda text: re.sub("/+", "/", text),
-        posixpath.normpath,
+        # Routes tell `/a/` from `/a`, so the final slash stays.
+        lambda text: (
+            posixpath.normpath(text).rstrip("/") + "/" * bool(re.search(r"/\.{0,2}$", text))
+        ),
     )
     found = {path}
     for order in permutations(steps):

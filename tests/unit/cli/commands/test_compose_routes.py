@@ -1,8 +1,10 @@
 """Tests `warren compose up` with a proxy's labels, and with the ports of the edge nodes."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from warren.state.versions import COMMANDS_VERSION
 
 from tests.harness.documented import blocks_in
 from tests.harness.in_memory.manager import InMemoryManager
@@ -10,6 +12,14 @@ from tests.harness.password_hashes import BCRYPT
 from tests.unit.cli.command import CliResult, Run
 
 SHOP, SWITCH, SITE = blocks_in("deploy/compose-proxies.md")
+DIRECTORY = """
+name: shop
+services:
+  web:
+    image: web:1
+    expose: [8080]
+    labels: ["traefik.http.routers.a.rule=Host(`shop.example`) && PathPrefix(`/a/`)"]
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -39,6 +49,35 @@ def test_labels_become_routes_once(warren: Run, manager: InMemoryManager) -> Non
     assert "shop-web: no changes" in second.out
     assert BCRYPT not in f"{first} {second} {printed}"
     assert "docker.sock" in compose(warren, SHOP + SWITCH).err
+
+
+@pytest.mark.parametrize("older", ["manager", "edge node"])
+def test_a_route_narrows_to_subpaths_after_the_upgrade_and_restarts_nothing(
+    warren: Run, manager: InMemoryManager, older: str
+) -> None:
+    def set_features(features: tuple[str, ...]) -> None:
+        node = replace(edge, description=replace(edge.description, features=features))
+        manager.state = replace(manager.state, nodes={**manager.state.nodes, edge.id: node})
+
+    def up() -> tuple[int, bool, list[bool]]:
+        result = compose(warren, DIRECTORY)
+        routes = manager.state.services["shop-web"].spec.routes
+        return result.code, "also gets" in result.err, [each.subpaths_only for each in routes]
+
+    add_edge(warren, manager)
+    edge = next(node for node in manager.state.nodes.values() if node.spec.edge)
+    if older == "manager":
+        manager.downgrade_managers(6)
+    else:
+        set_features(tuple(each for each in edge.description.features if "subpaths" not in each))
+
+    before, tasks = up(), set(manager.state.tasks)
+    manager.downgrade_managers(COMMANDS_VERSION)
+    set_features(edge.description.features)
+    after = up()
+
+    assert (before, after) == ((0, True, [False]), (0, False, [True]))
+    assert {key for key, task in manager.state.tasks.items() if task.wanted} == tasks != set()
 
 
 def test_ports_stay_published_without_edge_nodes(warren: Run, manager: InMemoryManager) -> None:

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 from warren.compose.converting.proxies.ingress import Ingress
-from warren.drivers.edge.hosts import PATH_END, route_prefix
+from warren.drivers.edge.hosts import PATH_END, route_prefixes
 from warren.model import manifest
 from warren.model.routes import NamedRoute, Route
 from warren.model.web_addresses import patterns_for
@@ -24,6 +24,7 @@ from tests.unit.compose.converting.proxied import (
 HOST = "Host(`shop.example`)"
 PLAIN = {"host": "shop.example", "port": 8080, "tls": "off"}
 SECURE = {"host": "shop.example", "port": 8080}
+OLDER = Ingress(has_subpaths=False)
 ENTRY_POINTS = ("--entrypoints.web.address=:80", "--entryPoints.websecure.address=:443")
 
 
@@ -91,6 +92,7 @@ def test_a_traefik_that_does_not_read_labels_is_an_ordinary_service() -> None:
         ("PathPrefix(`/`)", [{"host": "*"}]),
         (f"{HOST} && ClientIP(`10.1.2.3/8`)", [{"allow": ["10.0.0.0/8"]}]),
         (f"{HOST} && (Path(`/a`) || PathPrefix(`/a/`))", [{"path": "/a"}]),
+        (f"{HOST} && PathPrefix(`/a/`)", [{"path": "/a", "subpaths_only": True}]),
         (
             f"{HOST} && (PathPrefix(`/a`) || Path(`/`))",
             [{"path": "/a", "path_match": "prefix"}, {"path_match": "exact"}],
@@ -255,7 +257,6 @@ def with_staff(open_rule: str, staff_rule: str, priority: int) -> dict[str, Any]
 @pytest.mark.parametrize(
     ("open_rule", "staff_rule", "priority", "request_"),
     [
-        (f"{HOST} && PathPrefix(`/a/`)", HOST, 1, "shop.example/a"),
         (HOST, "PathPrefix(`/admin`)", 99, "shop.example/admin"),
         ("HostRegexp(`{n:[0-9]+}.shop.example`)", "PathPrefix(`/`)", 1, "*.shop.example/"),
         (
@@ -278,7 +279,7 @@ def test_a_route_that_would_take_requests_from_a_restriction_is_refused(
 @pytest.mark.parametrize(
     ("rule", "note"),
     [
-        (f"{HOST} && PathPrefix(`/a/`)", "also gets shop.example/a,"),
+        (f"{HOST} && PathPrefix(`/a/`)", ""),
         (r"HostRegexp(`^\w+\.shop\.example$`)", "also gets *.shop.example/,"),
         (f"{HOST} && (PathPrefix(`/a/`) || Path(`/a`))", ""),
         ("HostRegexp(`{n:[a-z0-9-]+}.shop.example`) || HostRegexp(`.+`)", ""),
@@ -291,7 +292,30 @@ def test_a_route_that_is_wider_than_its_rule_says_so(rule: str, note: str) -> No
     assert ("also gets" in notes) == bool(note)
 
 
-def test_no_pair_of_rules_opens_a_request_silently() -> None:
+def test_an_open_directory_below_a_restriction_opens_only_its_subpaths() -> None:
+    project = converted({"web": with_staff(f"{HOST} && PathPrefix(`/public/`)", HOST, 1)})
+
+    assert routes_of(project) == [
+        PLAIN | {"path": "/public", "subpaths_only": True},
+        PLAIN | {"allow": ["10.0.0.0/8"]},
+    ]
+    assert "also get" not in notes_of(project)
+
+
+def test_an_older_cluster_gets_the_wider_route_unless_that_opens_a_request() -> None:
+    rule = f"{HOST} && PathPrefix(`/a/`)"
+
+    alone = converted({"web": web(f"routers.a.rule={rule}")}, ingress=OLDER)
+    restricted = converted({"web": with_staff(rule, HOST, 1)}, ingress=OLDER)
+
+    assert routes_of(alone) == [PLAIN | {"path": "/a"}]
+    assert "also gets shop.example/a," in notes_of(alone)
+    assert [each for each in routes_of(restricted) if "allow" not in each] == []
+    assert "would also get shop.example/a, which router staff restricts" in notes_of(restricted)
+
+
+@pytest.mark.parametrize("ingress", [Ingress(), OLDER])
+def test_no_pair_of_rules_opens_a_request_silently(ingress: Ingress) -> None:
     """Compares the routes with a model of Traefik, for every pair of some rules."""
     hosts = {"Host(`a.example`)": "a.example", "HostRegexp(`[^.]+.example`)": "*.example", "": "*"}
     paths = [("PathPrefix", each) for each in ("/", "/a", "/a/", "/a/b/")] + [("Path", "/a")]
@@ -308,7 +332,7 @@ def test_no_pair_of_rules_opens_a_request_silently() -> None:
         )
 
     for open_rule, staff_rule, priority in product(rules, rules, (1, 99)):
-        project = converted({"web": with_staff(open_rule, staff_rule, priority)})
+        project = converted({"web": with_staff(open_rule, staff_rule, priority)}, ingress=ingress)
         routes = [manifest.parse(Route, each, "route")[0] for each in routes_of(project)]
         for host, path in requests:
             route = route_for(routes, host, path)
@@ -323,9 +347,9 @@ def test_no_pair_of_rules_opens_a_request_silently() -> None:
 def route_for(routes: list[Route], host: str, path: str) -> Route | None:
     """Returns the route that an ingress node selects."""
     for pattern in patterns_for(host):
-        own = (each for each in routes if each.host == pattern)
-        if found := [each for each in own if (path + PATH_END).startswith(route_prefix(each))]:
-            return max(found, key=lambda each: len(route_prefix(each)))
+        own = {key: each for each in routes if each.host == pattern for key in route_prefixes(each)}
+        if found := [key for key in own if (path + PATH_END).startswith(key)]:
+            return own[max(found, key=len)]
     return None
 
 

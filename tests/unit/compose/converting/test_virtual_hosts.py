@@ -36,6 +36,7 @@ def web(**variables: str) -> dict[str, Any]:
             {"VIRTUAL_PATH": "/api/", "VIRTUAL_DEST": "/"},
             [PLAIN | {"path": "/api", "strip_path": True}],
         ),
+        ({"VIRTUAL_PATH": "/api/"}, [PLAIN | {"path": "/api", "subpaths_only": True}]),
         ({"LETSENCRYPT_HOST": "shop.example"}, [SECURE | {"hsts": {"max_age": "31536000s"}}]),
         ({"LETSENCRYPT_HOST": "shop.example", "HTTPS_METHOD": "nohttps"}, [PLAIN]),
         (

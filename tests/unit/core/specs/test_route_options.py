@@ -39,6 +39,11 @@ def refusal_of(route):
         ),
         ({"host": "*", "tls": "passthrough"}, ": routes.www already gets the TLS connections"),
         ({"path_match": "exact", "strip_path": True}, ".path_match: cannot be used with strip"),
+        ({"subpaths_only": True}, ".subpaths_only: requires a path other than /"),
+        (
+            {"path": "/a", "path_match": "prefix", "subpaths_only": True},
+            ".subpaths_only: cannot be used with path_match prefix",
+        ),
         ({"tls": "passthrough", "path": "/a"}, ".path: cannot be used with tls passthrough"),
         ({"tls": "passthrough", "users_secret": "ca"}, ".users_secret: cannot be used with tls"),
         ({"tls": "off", "client_ca_secret": "ca"}, ".client_ca_secret: requires tls: auto"),

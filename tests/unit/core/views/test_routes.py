@@ -120,3 +120,22 @@ def test_an_older_worker_is_given_a_closed_route_instead_of_options_that_it_woul
     assert routes.view(state, "shop.routes[0]", NOON, reports).problems == (
         "w1: this node's version of Warren is too old for the route: upgrade it",
     )
+
+
+def test_a_worker_that_would_ignore_subpaths_only_keeps_the_route_closed_and_restricted():
+    route = Route(
+        host="shop.example", path="/a", tls=RouteTls.OFF, allow=("10.0.0.0/8",), subpaths_only=True
+    )
+    shop = a_service("shop", ports=(Port(target=80),), routes=(route,))
+    nodes = [a_node("w1", edge=True, features=()), a_node("w2", edge=True)]
+    state = a_state(nodes=nodes, services=[shop])
+    reports = dict.fromkeys(("w1", "w2"), EdgeReport(supports_extended=True))
+
+    told = edge_tables.advance(edge_tables.EdgeTables(), state).table.routes["shop.routes[0]"]
+
+    assert told.route == Route(host="shop.example", path="/a", maintenance=True)
+    assert told.extended == replace(route, maintenance=True, subpaths_only=False)
+    assert told.declared == route
+    assert routes.view(state, "shop.routes[0]", NOON, reports).problems == (
+        "w1: this node's version of Warren is too old for the route: upgrade it",
+    )

@@ -18,6 +18,8 @@ class Ingress:
     has_dns_hook: bool = True
     is_outdated: bool = False
     """True if a manager would ignore the newer route keys, some of which restrict access."""
+    has_subpaths: bool = True
+    """True if all managers and edge nodes support `subpaths_only`."""
     routes: tuple[NamedRoute, ...] = ()
     """The routes that do not belong to the project."""
     neighbors: tuple[Project, ...] = ()

@@ -10,7 +10,7 @@ from warren.compose.converting import names
 from warren.compose.converting.proxies.containers import Container
 from warren.compose.converting.proxies.routers import Match, Router, Unconvertible
 from warren.compose.converting.proxies.traefik_rules import host_match
-from warren.model.web_addresses import clean_host
+from warren.model.web_addresses import clean_host, clean_path
 
 _INTERNAL = ("127.0.0.0/8", "10.0.0.0/8", "192.168.0.0/16", "172.16.0.0/12", "fc00::/7")
 """The clients that `NETWORK_ACCESS=internal` admits."""
@@ -91,6 +91,8 @@ def _fill(
         router.options["protocol"] = _PROTOCOLS[protocol]
     if own.get("VIRTUAL_DEST") == "/":
         router.stripped.append(path)
+        if path != clean_path(path):  # nginx redirects /a to /a/, and so does strip_path.
+            router.matches.append(replace(match, path=clean_path(path), is_exact=True))
     elif own.get("VIRTUAL_DEST", path).rstrip("/") != path.rstrip("/"):
         router.is_diverted = True
         router.notes.append("loses VIRTUAL_DEST, because routes can only remove their path")

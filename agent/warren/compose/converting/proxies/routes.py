@@ -5,7 +5,7 @@ restrictions is refused, together with the routes that would receive its request
 """
 
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
@@ -48,10 +48,10 @@ class Candidate:
         width = (not match.is_exact, -len(match.path))
         return router.serves_https, not router.is_redirect, *width, router.priority
 
-    def serves(self, host: str, path: str) -> bool:
-        """Returns True if its route includes the request. A route for `/a/` also includes `/a`."""
-        match = self.match
-        return match.includes(host, match.path if path == clean_path(match.path) else path)
+    def serves(self, route: Mapping[str, Any], host: str, path: str) -> bool:
+        """Returns True if its route includes the request."""
+        is_own_path = path == route.get("path") and "subpaths_only" not in route
+        return self.match.includes(host, self.match.path if is_own_path else path)
 
     def covers(self, other: "Candidate") -> bool:
         """Returns True if its host and path include all requests of the other."""
@@ -153,17 +153,20 @@ def _check_wider(candidate: Candidate, candidates: Sequence[Candidate]) -> None:
 
 
 def _check_gained_requests(
-    candidate: Candidate, routed: Collection[Candidate], candidates: Sequence[Candidate]
+    candidate: Candidate,
+    routed: Mapping[Candidate, Mapping[str, Any]],
+    candidates: Sequence[Candidate],
 ) -> None:
     """Notes a request that the route gets and its router did not, or raises if that was restricted.
 
-    Routes have no priorities, no final slash and no patterns. The outcome changes only where a rule
-    begins, so one request at the start of each rule and one below it stand for all.
+    Routes have no priorities and no patterns. The outcome changes only where a rule begins, so
+    one request at the start of each rule and one below it stand for all.
     """
     router, match = candidate.router, candidate.match
     gained = []
-    for host, path in _requests(candidate, candidates):
-        if max((e for e in routed if e.serves(host, path)), key=_specificity) is not candidate:
+    for host, path in _requests(candidate, routed[candidate], candidates):
+        serving = (each for each, route in routed.items() if each.serves(route, host, path))
+        if max(serving, key=_specificity) is not candidate:
             continue
         # Other clients pass a rule with a condition on their address.
         rivals = (e for e in candidates if e.router is router or not e.match.clients)
@@ -187,7 +190,9 @@ def _check_gained_requests(
         router.notes.append(f"also gets {gained[0]}, which the proxy did not send to its service")
 
 
-def _requests(candidate: Candidate, others: Sequence[Candidate]) -> list[tuple[str, str]]:
+def _requests(
+    candidate: Candidate, route: Mapping[str, Any], others: Sequence[Candidate]
+) -> list[tuple[str, str]]:
     """Returns the hosts and paths at which a rule begins, among those that the route includes."""
     own = candidate.match
     found = dict.fromkeys(
@@ -197,7 +202,7 @@ def _requests(candidate: Candidate, others: Sequence[Candidate]) -> list[tuple[s
         for host in (own.host, each.host)
         for path in (clean_path(start), start, f"{start.rstrip('/')}/x")
     )
-    return [each for each in found if candidate.serves(*each)]
+    return [each for each in found if candidate.serves(route, *each)]
 
 
 def _specificity(candidate: Candidate) -> tuple[int, ...]:
@@ -229,8 +234,11 @@ def _route(
         router.notes.append("loses stripPrefix, because a route can only remove its own path")
     if match.is_exact or not (match.path.endswith("/") or "strip_path" in route):
         route["path_match"] = "exact" if match.is_exact else "prefix"
-    route |= {"port": router.port, **router.options, **_restrictions(candidate)}
     twins = [each for each in candidates if each.address == candidate.address]
+    # An address has one route, so this one also stands for a rule that matches the path itself.
+    if ingress.has_subpaths and not any(each.match.includes(match.host, path) for each in twins):
+        route["subpaths_only"] = True
+    route |= {"port": router.port, **router.options, **_restrictions(candidate)}
     serves_http = any(each.router.serves_http and not each.router.refusal for each in twins)
     if "tls" not in route and not _uses_tls(candidate, ingress, serves_http=serves_http):
         route["tls"] = "off"

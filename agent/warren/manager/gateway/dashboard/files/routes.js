@@ -84,7 +84,7 @@ export function Route({name}) {
 const summaryOf = route => [
   ["To", targetOf(route)],
   ["TLS", tlsOf(route)],
-  ["Path", `${route.path} (${route.path_match}${route.strip_path ? ", removed before forwarding" : ""})`],
+  ["Path", `${route.path} (${route.subpaths_only ? "subpaths only" : route.path_match}${route.strip_path ? ", removed before forwarding" : ""})`],
   ["Declared in", !route.name && html`the manifest of <${Link} kind="service" name=${route.service} />`],
   labelsFact(route),
   ...ownerFacts(route.owner, route.name ? `route ${route.name}` : `service ${route.service}`),
