@@ -44,7 +44,7 @@ def database(properties: str, spec: str, *, controlled: bool = False) -> str:
     """
 
 
-def test_a_denial_is_in_the_plan_and_fails_the_apply(tofu: Tofu, gateway: Gateway) -> None:
+def test_a_denial_fails_the_plan(tofu: Tofu, gateway: Gateway) -> None:
     deployer = dict(tofu.environment)
     tofu.write(POLICY)
     assert "operator" in tofu.fail("plan")
@@ -54,13 +54,9 @@ def test_a_denial_is_in_the_plan_and_fails_the_apply(tofu: Tofu, gateway: Gatewa
     tofu.succeed("state", "rm", "warren_admission_policy.registry")
 
     tofu.environment = deployer
-    outputs = [tofu.plan(web()).output, tofu.fail("apply", "plan")]
-    tofu.environment["WARREN_FAIL_ON_DENIAL"] = "true"
-    outputs.append(tofu.fail("plan"))
+    tofu.write(web())
 
-    denial = "registry denied service web: images come from registry.example"
-    assert all(denial in each for each in outputs)
-    assert "The apply will fail" in outputs[0]
+    assert "registry denied service web: images come from registry.example" in tofu.fail("plan")
 
 
 def test_a_denied_manifest_in_the_state_can_be_fixed(tofu: Tofu, gateway: Gateway) -> None:
@@ -78,19 +74,26 @@ def test_a_policy_does_not_block_a_destroy(tofu: Tofu, gateway: Gateway, policy:
     def named(name: str, fields: str = "") -> str:
         return web(fields, "wait = false").replace('"web"', f'"{name}"')
 
-    tofu.apply("".join(map(named, ("drifted", "edited", "gone", "tainted"))))
+    tofu.apply("".join(map(named, ("drifted", "gone", "tainted"))))
     gateway.ask("PATCH", "/services/drifted", {"labels": {"by": "hand"}})
-    gateway.ask("DELETE", "/services/gone")
     tofu.succeed("taint", "warren_service.tainted")
-    tofu.write(
-        "".join(map(named, ("drifted", "gone", "tainted", "new"))) + named("edited", "init = true")
-    )
     gateway.ask("PUT", "/admission-policies/strict", policy)
 
     assert "admission policy strict" in tofu.plan().output
+    tofu.fail("apply", "plan")
+    gateway.ask("DELETE", "/services/gone")
     tofu.succeed("destroy", "-auto-approve")
 
     assert gateway.names("services") == []
+
+
+def test_the_denial_of_an_edit_says_how_to_destroy(tofu: Tofu, gateway: Gateway) -> None:
+    tofu.apply(web("", "wait = false"))
+    gateway.ask("PUT", "/admission-policies/strict", DENY_ALL)
+    tofu.write(web("init = true", "wait = false"))
+
+    assert "add -refresh=false" in tofu.fail("destroy", "-auto-approve")
+    tofu.succeed("destroy", "-auto-approve", "-refresh=false")
 
 
 @pytest.mark.parametrize("cause", ["renamed", "replaced", "tainted"])
@@ -106,6 +109,8 @@ def test_a_service_stays_if_its_replacement_is_denied(
 
     if cause == "replaced":
         outputs = [tofu.fail("plan", f"-replace={WEB}")]
+    elif cause == "renamed":
+        outputs = [tofu.fail("plan")]
     else:
         outputs = [tofu.plan().output, tofu.fail("apply", "plan")]
 

@@ -158,6 +158,9 @@ func (r *objectResource) describe(config, prior object, applied api.Applied, err
 	case err != nil && r.mayBeResolved(config, err):
 		report.AddWarning("The cluster would reject "+config.String()+" now",
 			config.explain(err, prior)+"\n\nThe apply will fail unless another change in this plan resolves that first.")
+	case api.IsDenied(err):
+		report.AddError("Cannot apply "+config.String(),
+			config.explain(err, prior)+"\n\nIf this is the plan before a destroy, add -refresh=false to skip it.")
 	case err != nil:
 		report.AddError("Cannot apply "+config.String(), config.explain(err, prior))
 	case applied.Changed:
@@ -185,7 +188,7 @@ func (r *objectResource) describe(config, prior object, applied api.Applied, err
 // cluster after an apply, such as a new policy, must not become an error here.
 func (r *objectResource) mayBeResolved(config object, err error) bool {
 	if api.IsDenied(err) {
-		return !r.cluster.failOnDenial
+		return !r.cluster.isEdited(config)
 	}
 	if api.IsAlreadyExists(err) {
 		_, isSuperseded := r.cluster.superseded.Load(config.path())

@@ -4,9 +4,7 @@ package provider
 import (
 	"cmp"
 	"context"
-	"errors"
 	"os"
-	"strconv"
 	"sync"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
@@ -27,8 +25,8 @@ type warrenProvider struct{ version string }
 type cluster struct {
 	*api.Client
 	owner string
-	// failOnDenial makes a denial by an admission policy an error of the plan, instead of a warning.
-	failOnDenial bool
+	// refreshed holds each object as the state had it before the refresh, by path.
+	refreshed sync.Map
 	// superseded holds the paths at which the refresh found another object than the one in the state.
 	superseded sync.Map
 	// planned holds the paths of the objects that the current plan changes.
@@ -62,10 +60,6 @@ func (p *warrenProvider) Schema(_ context.Context, _ provider.SchemaRequest, res
 			Optional:    true,
 			Description: "The port of endpoints that have none. Default: WARREN_GATEWAY_PORT, or 7442.",
 		},
-		"fail_on_denial": schema.BoolAttribute{
-			Optional:    true,
-			Description: "Whether a denial by an admission policy fails the plan. Default: WARREN_FAIL_ON_DENIAL, or false.",
-		},
 		"ca_cert": text("The CA certificate, as a path or as PEM text. Default: WARREN_CA_CERT."),
 		"context": text("The context to use without endpoints. Default: WARREN_CONTEXT, or the current one."),
 		"owner":   text("The owner of all objects. Default: WARREN_OWNER, or terraform."),
@@ -78,14 +72,13 @@ func (p *warrenProvider) Configure(ctx context.Context, req provider.ConfigureRe
 		return
 	}
 	var config struct {
-		Endpoints    []string     `tfsdk:"endpoints"`
-		Token        types.String `tfsdk:"token"`
-		GatewayPort  types.Int64  `tfsdk:"gateway_port"`
-		CACert       types.String `tfsdk:"ca_cert"`
-		Context      types.String `tfsdk:"context"`
-		Owner        types.String `tfsdk:"owner"`
-		Origin       types.String `tfsdk:"origin"`
-		FailOnDenial types.Bool   `tfsdk:"fail_on_denial"`
+		Endpoints   []string     `tfsdk:"endpoints"`
+		Token       types.String `tfsdk:"token"`
+		GatewayPort types.Int64  `tfsdk:"gateway_port"`
+		CACert      types.String `tfsdk:"ca_cert"`
+		Context     types.String `tfsdk:"context"`
+		Owner       types.String `tfsdk:"owner"`
+		Origin      types.String `tfsdk:"origin"`
 	}
 	if resp.Diagnostics.Append(req.Config.Get(ctx, &config)...); resp.Diagnostics.HasError() {
 		return
@@ -98,20 +91,11 @@ func (p *warrenProvider) Configure(ctx context.Context, req provider.ConfigureRe
 		GatewayPort: config.GatewayPort.ValueInt64(),
 		Origin:      config.Origin.ValueString(),
 	}, "terraform-provider-warren/"+p.version)
-	failOnDenial := config.FailOnDenial.ValueBool()
-	if text := os.Getenv("WARREN_FAIL_ON_DENIAL"); err == nil && text != "" && config.FailOnDenial.IsNull() {
-		if failOnDenial, err = strconv.ParseBool(text); err != nil {
-			err = errors.New("WARREN_FAIL_ON_DENIAL: must be true or false")
-		}
-	}
 	if err != nil {
 		resp.Diagnostics.AddError("Invalid settings for the Warren provider", err.Error())
 		return
 	}
-	shared := &cluster{
-		Client: client, failOnDenial: failOnDenial,
-		owner: cmp.Or(config.Owner.ValueString(), os.Getenv("WARREN_OWNER"), defaultOwner),
-	}
+	shared := &cluster{Client: client, owner: cmp.Or(config.Owner.ValueString(), os.Getenv("WARREN_OWNER"), defaultOwner)}
 	resp.ResourceData, resp.DataSourceData = shared, shared
 }
 

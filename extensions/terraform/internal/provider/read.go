@@ -33,6 +33,21 @@ type observation struct {
 	digests map[string]string
 }
 
+// lastApplied is an object in the state before the refresh.
+type lastApplied struct {
+	object
+	// hasDrift means that an earlier refresh has replaced the applied manifest.
+	hasDrift bool
+}
+
+// isEdited reports whether the user has added or changed the object since the last apply.
+func (c *cluster) isEdited(config object) bool {
+	found, _ := c.refreshed.Load(config.path())
+	last, isKnown := found.(lastApplied)
+	isSame := reflect.DeepEqual(last.yaml, config.yaml) && (config.yaml != nil || reflect.DeepEqual(last.manifest, config.manifest))
+	return !isKnown || !isSame && !last.hasDrift
+}
+
 func (r *objectResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	if r.cluster == nil {
 		return
@@ -40,6 +55,7 @@ func (r *objectResource) Read(ctx context.Context, req resource.ReadRequest, res
 	prior, err := r.load(ctx, req.State)
 	var seen observation
 	if err == nil {
+		r.cluster.refreshed.Store(prior.path(), lastApplied{prior, getPrivate[bool](ctx, req.Private, keyDiffers)})
 		seen, err = r.observe(ctx, &prior)
 	}
 	if errors.Is(err, errSuperseded) {
