@@ -376,7 +376,7 @@ from dataclasses import replace
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines, to_yaml
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import changed_lines, to_yaml
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 from ansible_collections.warren.core.plugins.module_utils.host import membership
 

@@ -143,7 +143,7 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.api.services import to_yaml
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import to_yaml
 from ansible_collections.warren.core.plugins.module_utils.api.warren import require_warren, run
 
 try:

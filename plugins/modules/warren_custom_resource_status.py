@@ -111,7 +111,7 @@ from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
 from ansible_collections.warren.core.plugins.module_utils.api import objects
-from ansible_collections.warren.core.plugins.module_utils.api.services import to_yaml
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import to_yaml
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 try:

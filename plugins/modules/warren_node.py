@@ -255,7 +255,7 @@ import time
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import changed_lines
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 from ansible_collections.warren.core.plugins.module_utils.host import membership
 
@@ -263,7 +263,6 @@ try:
     from datetime import timedelta
 
     from warren.client import drains, reports
-    from warren.client.readiness import node_readiness
     from warren.model.errors import AlreadyExists, NotFound, WaitFailed
     from warren.model.manifest import parse_node, to_dict
     from warren.model.nodes import Availability
@@ -341,6 +340,8 @@ def present(module: WarrenModule) -> dict[str, Any]:
             extra: dict[str, Any] = {"require_up": wait} if is_known else {}
             drains.wait_drained(client, name, timeout=timeout, lease=lease, **extra)
         if (wait or conditions) and not module.check_mode:
+            from warren.client.readiness import node_readiness  # Released agents lack this path.
+
             view = node_readiness.wait_ready(client, name, timeout=timeout, conditions=conditions)
         else:
             view = client.get_node(name)

@@ -130,7 +130,7 @@ import contextlib
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils.api import objects
-from ansible_collections.warren.core.plugins.module_utils.api.services import changed_lines
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import changed_lines
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
 
 with contextlib.suppress(ImportError):  # module_utils/api/warren.py reports the error.

@@ -622,6 +622,7 @@ from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
 from ansible_collections.warren.core.plugins.module_utils.api import builds
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import to_yaml
 from ansible_collections.warren.core.plugins.module_utils.api.service_arguments import (
     SERVICE_ARGUMENTS,
 )
@@ -629,7 +630,6 @@ from ansible_collections.warren.core.plugins.module_utils.api.services import (
     EMPTY_RESULT,
     current,
     deploy,
-    to_yaml,
 )
 from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,

@@ -16,6 +16,7 @@ from ansible_collections.warren.core.plugins.module_utils.api import (
     routes,
     services,
 )
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import changed_lines
 from ansible_collections.warren.core.plugins.module_utils.api.secrets import config_diff
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail
 
@@ -240,7 +241,7 @@ def _diff(module: WarrenModule, each: Outcome) -> dict[str, str]:
     if each.kind is ObjectKind.CONFIG:
         diff = config_diff(each.answer, module)
     else:
-        before, after = services.changed_lines(each.answer.changes, module)
+        before, after = changed_lines(each.answer.changes, module)
         diff = {"before": before, "after": after}
     if each.kind is ObjectKind.ADMISSION_POLICY and each.answer.plan:
         diff["prepared"] = "".join(f"{line}\n" for line in each.answer.plan)

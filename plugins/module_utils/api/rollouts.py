@@ -8,11 +8,11 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import to_yaml
 from ansible_collections.warren.core.plugins.module_utils.api.services import (
     current,
     logs,
     summary_line,
-    to_yaml,
 )
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail
 

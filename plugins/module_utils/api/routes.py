@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
 from ansible_collections.warren.core.plugins.module_utils.api import objects
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import changed_lines
 from ansible_collections.warren.core.plugins.module_utils.api.services import (
-    changed_lines,
     wait_routes,
 )
 

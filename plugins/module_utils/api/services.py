@@ -10,13 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
 from ansible_collections.warren.core.plugins.module_utils.api import builds
+from ansible_collections.warren.core.plugins.module_utils.api.diffs import changed_lines, to_yaml
 from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail
 
 try:
-    import yaml
     from warren.client import rollouts, waits
     from warren.client.readiness import route_waits
-    from warren.model import redaction
     from warren.model.errors import NotFound, WaitFailed
     from warren.model.manifest import service_to_dict
     from warren.reports import change_reports, rollout_reports, route_reports, service_reports
@@ -30,7 +29,7 @@ if TYPE_CHECKING:
     from warren.client.builds import BuildResult
     from warren.model.route_views import RouteApplied, RouteView
     from warren.model.services import ServiceSpec
-    from warren.model.views import Change, NodeView, ServiceApplied, ServiceView
+    from warren.model.views import NodeView, ServiceApplied, ServiceView
 
 EMPTY_RESULT: dict[str, Any] = {
     "service": {},
@@ -117,29 +116,6 @@ def difference(module: WarrenModule, applied: ServiceApplied) -> dict[str, str]:
     if applied.changed and applied.plan:
         diff["prepared"] = "".join(f"{line}\n" for line in (*applied.warnings, *applied.plan))
     return diff
-
-
-def changed_lines(
-    changes: tuple[Change, ...], module: WarrenModule | None = None
-) -> tuple[str, str]:
-    """Formats the changes as before and after text.
-
-    A sensitive value is only marked as changed, unless the module has `show_values`.
-    """
-    if module is None or not module.params["show_values"]:
-        changes = tuple(map(redaction.redact, changes))
-    before = "".join(f"{c.path}: {c.before}\n" for c in changes if c.before)
-    after = "".join(
-        f"{c.path}: {c.after}{' (changed)' if c.after == c.before else ''}\n"
-        for c in changes
-        if c.after
-    )
-    return before, after
-
-
-def to_yaml(data: object) -> str:
-    """Returns block-style YAML that preserves key order."""
-    return yaml.safe_dump(data, sort_keys=False, allow_unicode=True, default_flow_style=False)
 
 
 def current(client: Client, view: ServiceView) -> dict[str, Any]:

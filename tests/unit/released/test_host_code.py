@@ -51,3 +51,15 @@ def test_code_that_runs_on_hosts_uses_nothing_that_a_released_agent_lacks(releas
     reached = {path: set(names) - NOT_REACHED.get(path, set()) for path, names in lacking.items()}
     assert {path: names for path, names in reached.items() if names} == {}
     assert lacking["plugins/modules/warren_restore.py"], "the release's package was not used"
+
+
+@pytest.mark.parametrize("release", ["4087e76", "fde201a"])
+def test_the_modules_that_run_on_hosts_load_with_a_released_agent(release, tmp_path):
+    modules = [
+        each.removesuffix(".py").replace("/", ".") for each in HOST_CODE if "/modules/" in each
+    ]
+    imports = ", ".join(f"ansible_collections.warren.core.{each}" for each in modules)
+    problem = "ansible_collections.warren.core.plugins.module_utils.imports.problem()"
+    command = [managers.install(release, tmp_path), "-c", f"import {imports}; print({problem})"]
+
+    assert subprocess.check_output(command, cwd=managers.ROOT / "collections", text=True) == "\n"
