@@ -112,12 +112,25 @@ def _differences(
             one, other = ('""' if is_entry and each == "" else each for each in shown)
             yield path, one, other
         return
+    if path and (path[0] == "spec" or str(path[-1]).endswith("_headers")):
+        actual, shown = _with_nulls(*actual), _with_nulls(*shown)
     for key in keys:
         yield from _differences(
             (_entry(actual[0], key), _entry(actual[1], key)),
             (_entry(shown[0], key), _entry(shown[1], key)),
             (*path, key),
         )
+
+
+def _with_nulls(old: Any, new: Any) -> tuple[Any, Any]:
+    """Spells out the nulls of two mappings in which a null differs from a missing entry."""
+    one, other = (
+        {key: "null" if each is None else each for key, each in side.items()}
+        if isinstance(side, dict)
+        else side
+        for side in (old, new)
+    )
+    return one, other
 
 
 def _keys(old: Any, new: Any) -> list[str | int] | None:
