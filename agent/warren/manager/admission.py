@@ -80,7 +80,12 @@ class Admission:
         policies = subjects.policies_for(state, command)
         if not policies:
             return []
-        await load()
+        try:
+            await load()
+        except FailedPrecondition:
+            if any(each.binds(self.role) for each in subjects.of_command(state, command)):
+                raise
+            return []
         from warren.core.admission.rules import Evaluation
 
         found: list[Finding] = []

@@ -14,7 +14,6 @@ from warren.core.admission.expressions import ExpressionError, Inputs, TooCostly
 from warren.core.admission.findings import Finding
 from warren.core.admission.subjects import Cause, Subject
 from warren.model import containers
-from warren.model.accesses import AccessRole
 from warren.model.admission import AdmissionAction, AdmissionPolicySpec, Spec
 from warren.model.errors import InvalidInput
 from warren.model.services import ServiceSpec
@@ -81,7 +80,7 @@ class Evaluation:
         self.subject = subject
         self._caller = user, role
         self._as_written = as_written
-        self._binds = subject.cause is Cause.REQUEST or role != AccessRole.OPERATOR.value
+        self._binds = subject.binds(role)
 
     def is_selected(self, policy: AdmissionPolicySpec) -> bool:
         """Returns whether a webhook must see the subject, which it does if `when` fails."""

@@ -15,6 +15,7 @@ from warren.core.admission import holds
 from warren.core.rollouts import hooks
 from warren.core.volumes import slot_volumes
 from warren.model import containers
+from warren.model.accesses import AccessRole
 from warren.model.admission import BUILT_IN_KINDS, AdmissionPolicySpec, Spec
 from warren.model.custom_resources import CustomResourceSpec
 from warren.model.kinds import BY_KEY
@@ -58,6 +59,10 @@ class Subject:
 
     def __str__(self) -> str:
         return f"{self.kind} {self.after.name} {self.detail}".rstrip()
+
+    def binds(self, role: str) -> bool:
+        """Returns whether a policy can deny the change to a caller with this role."""
+        return self.cause is Cause.REQUEST or role != AccessRole.OPERATOR.value
 
 
 def is_evaluated(command: c.Command) -> bool:

@@ -1,5 +1,7 @@
 """Tests that policies judge what an operation causes, also where it names no such object."""
 
+import sys
+
 import pytest
 from warren.compose import populate
 from warren.model.errors import FailedPrecondition
@@ -206,6 +208,17 @@ def test_a_webhook_can_deny_the_rollback_of_a_deployer_but_not_by_failing(operat
     hook.body = b"out of order"
 
     assert deployer.roll_back_service("web").changed
+
+
+@pytest.mark.usefixtures("repaired")
+def test_an_operator_rolls_back_while_the_leader_cannot_load_cel(operator, monkeypatch):
+    require(operator, "true")
+    monkeypatch.setattr("warren.manager.admission._is_loaded", False)
+    monkeypatch.setitem(sys.modules, "warren.core.admission.rules", None)
+
+    with pytest.raises(FailedPrecondition, match="cannot load"):
+        put(operator, "web", replicas=2)
+    assert operator.roll_back_service("web").changed
 
 
 def test_a_deployer_can_always_reverse_a_rollout_in_progress(operator, deployer):
