@@ -142,6 +142,8 @@ async def test_a_restart_works_by_keyboard_and_is_not_the_default(
 async def test_a_rollback_shows_what_changes_and_who_undoes_it(chrome: Browser, site: Site) -> None:
     async with signed_in(chrome, site, "/services/web/revisions") as opened:
         dialog = await begin(opened.page, "Roll back to revision 1")
+        await expect(dialog.locator("del")).to_contain_text("(hidden)")
+        await button(dialog, "Show values").click()
         await expect(dialog.locator("del")).to_contain_text("onerror")
         await expect(dialog).to_contain_text("web belongs to shop")
         await expect(dialog).to_contain_text("because it declares env")
