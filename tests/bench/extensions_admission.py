@@ -51,8 +51,9 @@ COSTLY: dict[str, Callable[[int], tuple[str, list[str]]]] = {
         MANY.format("!a.matches('x[A-Za-z0-9]{36}|y[\\\\w-]{10,48}')"),
         ["a"] * n,
     ),
+    "optional copies": lambda n: (MANY.format("!a.matches('b{1,900}')"), ["a"] * n),
     "uneven items": lambda n: (
-        MANY.format(MANY.format("!a.contains(b+'c')")),
+        MANY.format("service.args.all(b,!a.contains(b+'c'))"),
         ["a" * (2 ** (number % 12)) for number in range(n)],
     ),
     "a long text": lambda n: (MANY.format("!a.matches('[ab]*a[ab]{30}c')"), [_noise(n)]),

@@ -367,9 +367,11 @@ def _pattern_size(pattern: str) -> tuple[int, int]:
             continue
         if token == ")" and len(totals) > 1:
             last = totals.pop()
-        elif counts := re.fullmatch(r"\{([0-9]+,)?([0-9]{1,4}),?\}", token):
+        elif counts := re.fullmatch(r"\{(?:([0-9]+),)?([0-9]{1,4}),?\}", token):
             times = max(int(counts[2]), 1)
-            last = last[0] * times, last[1] * times
+            optional = max(times - int(counts[1] or times), 0)
+            # The optional copies are nested, and their cost grows faster than their number.
+            last = last[0] * times + optional * (2 + optional // 100), last[1] * times
         else:
             last = _states(token) + folded, len(token) if token.startswith("\\Q") else 1
         totals[-1] = totals[-1][0] + last[0], totals[-1][1] + last[1]
@@ -383,7 +385,7 @@ def _states(token: str) -> int:
         return 100 * len(token)
     is_wide = token in (".", "\\S", "\\W", "\\D") or token.startswith("[^")
     ranges = len(re.sub(r"\w-\w", "-", token)) - 2 if token.startswith("[") else len(token)
-    return max(ranges, 1) + (10 if is_wide else 0)
+    return max(ranges, 1) + 2 * token.count("\\w") + (10 if is_wide else 0)
 
 
 def _step(value: Any, step: str) -> Iterable[Any]:
