@@ -78,13 +78,7 @@ class Admission:
     ) -> list[Finding]:
         """Returns the denials and warnings for the command, or raises WebhooksPending."""
         policies = subjects.policies_for(state, command)
-        if not policies:
-            return []
-        try:
-            await load()
-        except FailedPrecondition:
-            if any(each.binds(self.role) for each in subjects.of_command(state, command)):
-                raise
+        if not policies or not await self._load(state, command):
             return []
         from warren.core.admission.rules import Evaluation
 
@@ -115,6 +109,16 @@ class Admission:
         for policy, verdict in zip(asked, self.verdicts, strict=True):
             found += findings.of_verdict(policy, selected[policy.name], verdict)
         return found
+
+    async def _load(self, state: ClusterState, command: Command) -> bool:
+        """Loads CEL. If that fails, it returns False for a command that no policy could deny."""
+        try:
+            await load()
+        except FailedPrecondition:
+            if any(each.binds(self.role) for each in subjects.of_command(state, command)):
+                raise
+            return False
+        return True
 
 
 async def violations(
