@@ -153,7 +153,9 @@ class _Change:
             if (new := replace(after, replicas=count)) not in (old, after):
                 label = f"{HOLD_LABEL}{after.name} of volume {volume}"
                 detail = f"with the replicas that the label {label} restores"
-                yield replace(subject, before=old, after=new, detail=detail)
+                restored = replace(subject, before=old, after=new, detail=detail)
+                yield restored
+                yield from self._slot_volumes(restored, new)
 
     def hook_runs(self) -> Iterator[Subject]:
         """Yields each hook job with each new image that a rollout may give it.

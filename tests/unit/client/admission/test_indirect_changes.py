@@ -85,7 +85,10 @@ def test_filling_a_volume_cannot_bind_it_to_a_forbidden_node(operator, deployer,
     apply(deployer, volumes=[{"name": "site"}])
     require(operator, "volume.node == ''", "volume")
 
-    denial(populate.populate_volume, deployer, "site", str(tmp_path / "site"), (), lambda *_: None)
+    fill = (deployer, "site", str(tmp_path / "site"), (), lambda *_: None)
+
+    assert "rule denied volume site: no" in denial(populate.populate_volume, *fill)
+    assert operator.get_volume("site").volume.node_name == ""
 
 
 def test_a_volume_that_violates_another_rule_can_be_moved(operator, deployer):
@@ -131,6 +134,18 @@ def test_a_held_service_is_evaluated_with_the_replicas_that_it_gets_back(operato
         "admission policy rule denied service web with the replicas that the label "
         "warren.replicas-of/web of volume data restores: no"
     )
+
+
+def test_the_slots_that_a_held_service_gets_back_have_their_volumes_evaluated(operator, deployer):
+    apply(deployer, volumes=[{"name": "data"}], services=[{**WEB, "mounts": DATA}])
+    require(operator, "volume.name == 'data'", "volume")
+    apply(deployer, volumes=[{"name": "data", "labels": {f"{HOLD_LABEL}web": "1"}}])
+    put(deployer, "web", replicas=0)
+    mounts = [*DATA, {"source": "disk", "target": "/disk", "per_slot": True}]
+
+    message = denial(put, deployer, "web", stateful=True, mounts=mounts)
+
+    assert message == "admission policy rule denied volume disk-1 of service web: no"
 
 
 def test_only_the_slot_volumes_that_would_be_created_are_evaluated(operator, deployer):
