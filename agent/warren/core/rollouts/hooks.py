@@ -141,16 +141,12 @@ def _start_run(
         message = f"{which}: waiting for run {job.live_runs[0].number} to finish"
         return _await_run(context, job, message)
     new = _hook_template(context, when)
-    same = new is not None and _is_same_image(job.spec, new)
     run = StartRun(
-        service=name,
-        key=key,
-        started_by=f"rollout {context.rollout.id}",
-        image=new.image if new is not None and same else "",
-        architectures=new.architectures if new is not None and same else (),
-        pushed=new is not None and same and new.pushed,
-        now=context.now,
+        service=name, key=key, started_by=f"rollout {context.rollout.id}", now=context.now
     )
+    # Admission policies have evaluated the result of `job_for`, so nothing else may run.
+    if new is not None and (spec := job_for(job.spec, new)) is not job.spec:
+        run = replace(run, image=spec.image, architectures=spec.architectures, pushed=spec.pushed)
     return RolloutStep(rollout=context.rollout, start_run=run, waits_for=f"{which} is starting")
 
 
