@@ -25,6 +25,7 @@ def load(
     project_directory: str | Path = "",
     project_name: str = "",
     profiles: Sequence[str] = (),
+    services: Sequence[str] = (),
     environment: Mapping[str, str] | None = None,
     env_files: Sequence[str | Path] = (),
 ) -> Project:
@@ -32,7 +33,7 @@ def load(
 
     `-` means stdin. File names are relative to `directory`. Paths inside the files are relative to
     the project directory, which defaults to that of the first file. A config or secret with
-    `environment` gets that variable's value as `content`.
+    `environment` gets that variable's value as `content`. The profiles of `services` are enabled.
 
     Raises InvalidInput with the file, line and key, and how to fix the problem.
     """
@@ -53,13 +54,17 @@ def load(
         variables = _with_files(variables, chosen, home, start)
     load_context = LoadContext(start=start, directory=home, variables=variables)
     try:
-        return _project(found, load_context, project_name, profiles)
+        return _project(found, load_context, project_name, profiles, services)
     except InvalidInput as error:
         raise _with_cause(error, load_context) from None
 
 
 def _project(
-    files: Sequence[Path], load_context: LoadContext, project_name: str, profiles: Sequence[str]
+    files: Sequence[Path],
+    load_context: LoadContext,
+    project_name: str,
+    profiles: Sequence[str],
+    services: Sequence[str],
 ) -> Project:
     name = _name(project_name, files, load_context)
     load_context = replace(load_context, variables={**load_context.variables, _NAME: name})
@@ -68,7 +73,8 @@ def _project(
         raise InvalidInput("has no services", path=load_context.display_path(files[0]))
     by_variable = load_context.variables.get("COMPOSE_PROFILES", "").split(",")
     wanted = frozenset(profiles or map(str.strip, by_variable))
-    return finalize.project(name, model, load_context, wanted)
+    named = (model.data["services"].get(key, {}).get("profiles") or () for key in services)
+    return finalize.project(name, model, load_context, wanted.union(*named))
 
 
 def _project_directory(files: Sequence[Path], start: Path) -> Path:

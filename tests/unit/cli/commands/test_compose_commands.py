@@ -229,7 +229,9 @@ def test_tasks_and_logs_are_those_of_the_application(
     ]
     assert one.out.startswith("shop-db-1-")
     assert none == CliResult(
-        1, "", "warren: service cache not found in the deployed application shop\n"
+        1,
+        "",
+        "warren: service cache not found in the deployed application shop: use db, setup, web\n",
     )
     assert (logs.code, logs.err) == (0, "")
 

@@ -1,0 +1,26 @@
+"""`warren compose down`: removes an application."""
+
+import argparse
+
+from warren.cli import common
+from warren.cli.commands import stack
+from warren.cli.commands.compose import selection
+from warren.cli.common import Options, Subparsers
+from warren.cli.options import wait_options
+
+
+def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
+    """Registers `down`."""
+    parser = common.add_command(commands, shared, "down", "remove the application", down)
+    more = "also remove its volumes and their data"
+    parser.add_argument("-v", "--volumes", action="store_true", help=more)
+    parser.add_argument(
+        "--dry-run", action="store_true", help="show what would be removed without removing it"
+    )
+    wait_options.add_wait_options(parser)
+
+
+def down(options: Options) -> int:
+    """Removes the application, like `warren stack rm`."""
+    options.stack = selection.stack_name(options)
+    return stack.rm(options)
