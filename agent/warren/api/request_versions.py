@@ -37,6 +37,7 @@ FIELDS_SINCE: Mapping[tuple[str, str], int] = {
     ("RunJobRequest", "expected_version"): 6,
     ("RestartServiceRequest", "exited_only"): 7,
     ("ReleaseVolumeRequest", "copy"): 7,
+    ("LogsRequest", "stack"): 7,
     ("DeleteNodeRequest", "followed_by"): 7,
     ("ApplyDeclarationRequest", "try_policies"): 7,
     ("CreateTokenRequest", "not_after"): 7,

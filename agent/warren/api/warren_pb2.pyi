@@ -20188,6 +20188,7 @@ class LogsRequest(_message.Message):
     RUN_FIELD_NUMBER: _builtins.int
     NOTICES_FIELD_NUMBER: _builtins.int
     CONTAINER_FIELD_NUMBER: _builtins.int
+    STACK_FIELD_NUMBER: _builtins.int
     service: _builtins.str
     task: _builtins.str
     follow: _builtins.bool
@@ -20199,6 +20200,8 @@ class LogsRequest(_message.Message):
     """With follow, a notice is sent when a task's node is not connected."""
     container: _builtins.str
     """The name of a sidecar. The default is the service's own container."""
+    stack: _builtins.str
+    """Selects all services and jobs of a stack, instead of `service` or `task`."""
     @_builtins.property
     def period(self) -> Global___LogPeriod: ...
     def __init__(
@@ -20212,10 +20215,11 @@ class LogsRequest(_message.Message):
         run: _builtins.int = ...,
         notices: _builtins.bool = ...,
         container: _builtins.str = ...,
+        stack: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["period", b"period"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["container", b"container", "follow", b"follow", "notices", b"notices", "period", b"period", "run", b"run", "service", b"service", "tail", b"tail", "task", b"task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["container", b"container", "follow", b"follow", "notices", b"notices", "period", b"period", "run", b"run", "service", b"service", "stack", b"stack", "tail", b"tail", "task", b"task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -13,9 +13,10 @@ if TYPE_CHECKING:  # The CLI imports this module, and should not load the state.
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LogSelector:
-    """Selects the tasks of a service, of one run of a job, of one slot, or a single task."""
+    """Selects the tasks of a stack, a service, one run of a job or one slot, or a single task."""
 
-    service: str
+    service: str = ""
+    stack: str = ""
     run: int = 0
     name: str = ""
     """The name that the tasks of one slot share, such as `web.1`."""
@@ -27,7 +28,8 @@ class LogSelector:
         """Returns the selected tasks that have or had a node."""
         return [
             task
-            for task in state.tasks_of(self.service)
+            for service in self.services(state)
+            for task in state.tasks_of(service)
             if task.node_id
             and self.run in (0, task.run)
             and self.name in ("", task.name)
@@ -35,8 +37,18 @@ class LogSelector:
             and (not self.container or containers.has_sidecar(task.template, self.container))
         ]
 
+    def services(self, state: "ClusterState") -> list[str]:
+        """Returns the names of the services whose tasks can be selected."""
+        from warren.state import provenances
+
+        if not self.stack:
+            return [self.service]
+        return sorted(each.spec.name for each in provenances.services_of_stack(state, self.stack))
+
     def is_finished(self, state: "ClusterState") -> bool:
         """Returns whether no further task can be selected."""
+        if self.stack:
+            return not self.services(state)
         service = state.services.get(self.service)
         if service is None or self.task_id:
             return True

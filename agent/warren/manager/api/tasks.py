@@ -117,6 +117,8 @@ def _log_sources(
     state: ClusterState, request: warren_pb2.LogsRequest
 ) -> tuple[LogSelector, Sequence[Task]]:
     """Returns the request's selector, and the tasks to start reading from."""
+    if request.stack:
+        return _stack_log_sources(state, request)
     if not request.task:
         service = state.require_service(request.service)
         templates = (service.spec, *(task.template for task in state.tasks_of(request.service)))
@@ -137,6 +139,18 @@ def _log_sources(
     )
     running = [each for each in selector.tasks(state) if each.status.state is TaskState.RUNNING]
     return selector, running or [task]
+
+
+def _stack_log_sources(
+    state: ClusterState, request: warren_pb2.LogsRequest
+) -> tuple[LogSelector, Sequence[Task]]:
+    for name in ("service", "task", "run", "container"):
+        if getattr(request, name):
+            raise InvalidInput("cannot be combined with stack", path=name)
+    selector = LogSelector(stack=request.stack)
+    if not (names := selector.services(state)):
+        raise NotFound(f"stack {request.stack} has no services")
+    return selector, [task for name in names for task in log_sources.current(state.tasks_of(name))]
 
 
 def exec_timeout(request: warren_pb2.ExecRequest) -> timedelta:

@@ -61,8 +61,9 @@ class RestEndpoint:
 
     @property
     def pattern(self) -> str:
-        """The path in the router's syntax. Only the name of an image can contain slashes."""
-        return self.path.replace("/pushed-images/{name}", "/pushed-images/{name:path}")
+        """The path in the router's syntax. The names of images and stacks can contain slashes."""
+        path = self.path.replace("/pushed-images/{name}", "/pushed-images/{name:path}")
+        return path.replace("{stack}", "{stack:path}")
 
     def path_fields(self) -> tuple[str, ...]:
         """Returns the names of the path parameters, in order."""
@@ -129,6 +130,7 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _post("/services/{service}/runs/{run}/cancel", "CancelRun"),
     _get("/services/{service}/logs", "Logs"),
     _get("/tasks/{task}/logs", "Logs"),
+    _get("/stack-logs/{stack}", "Logs"),
     _post("/tasks/{task}/stop", "StopTask"),
     _post("/tasks/{task}/exec", "Exec"),
     _availability("drain", "drain"),

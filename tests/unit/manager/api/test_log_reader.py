@@ -9,7 +9,7 @@ from warren.api import convert, warren_pb2
 from warren.manager.api.tasks import TasksApi
 from warren.manager.authorization import ROOT
 from warren.manager.workers.sessions import Session, Sessions
-from warren.model.errors import Unavailable
+from warren.model.errors import InvalidInput, NotFound, Unavailable
 from warren.model.jobs import RunState
 from warren.model.tasks import TaskState
 from warren.testing.builders import a_job, a_node, a_run, a_run_task, a_service, a_task, at
@@ -152,3 +152,47 @@ async def test_a_run_is_read_with_its_replaced_tasks_and_followed_to_its_end():
         logs.become([a_job("backup", runs=(a_run(1, state=RunState.SUCCEEDED),))], ended(task))
 
     assert command.task_ids == ["first", "second"]
+
+
+SHOP = [a_service(name, stack="shop") for name in ("web", "db")]
+
+
+@in_virtual_time
+async def test_the_services_of_a_stack_are_merged_by_time():
+    tasks = OLD, a_task(1, "w2", service="db"), a_task(1, "w2", service="mail")
+
+    async with reading([*SHOP, a_service("mail")], *tasks, stack="shop") as logs:
+        await logs.write("w1", await logs.asked("w1"), (1, "web a"), (3, "web b"))
+        asked = await logs.asked("w2")
+        await logs.write("w2", asked, (2, "db"))
+
+    assert list(asked.task_ids) == [tasks[1].id]
+    assert logs.lines == [("web a", 1), ("db", 1), ("web b", 1)]
+
+
+@in_virtual_time
+async def test_following_a_stack_includes_a_new_service_and_ends_with_the_last():
+    async with reading(SHOP[:1], stack="shop", follow=True) as logs:
+        await asyncio.sleep(5)
+        logs.become(SHOP[1:], a_task(1, "w2", service="db"))
+        await logs.write("w2", await logs.asked("w2"), (1, "a"))
+        logs.become([a_service("mail")])
+
+    assert logs.lines == [("a", 1)]
+
+
+@pytest.mark.parametrize(
+    ("given", "message"),
+    [
+        ({"stack": "blog"}, "stack blog has no services"),
+        ({"stack": "shop", "service": "web"}, "service: cannot be combined with stack"),
+        ({"stack": "shop", "task": "web.1"}, "task: cannot be combined with stack"),
+        ({"stack": "shop", "run": 1}, "run: cannot be combined with stack"),
+        ({"stack": "shop", "container": "tunnel"}, "container: cannot be combined with stack"),
+    ],
+)
+@in_virtual_time
+async def test_an_invalid_request_for_a_stack_is_refused(given, message):
+    with pytest.raises((InvalidInput, NotFound), match=message):
+        async with reading(SHOP, **given):
+            pass

@@ -19,6 +19,7 @@ SHOWN_ON = {
     "/secret-keys": "/cluster",
     "/security-check": "/security",
     "/session": "/",
+    "/stack-logs": "/stacks/{name}",
     "/stack-objects": "/stacks/{name}",
     "/store": "/cluster",
     "/usage": "/",
