@@ -5,6 +5,7 @@
 #
 # Variables:
 #   warren_backup_dest             existing directory to store backups in
+#   warren_backup_name             name of the file; if set, no backups are deleted (default: CLUSTER-TIME.backup)
 #   warren_backup_keep             number of backups to keep; older ones are deleted, and 0 keeps all (default:
 #                                  7)
 #   warren_backup_passphrase       passphrase of the backup (default: $WARREN_BACKUP_PASSPHRASE)
@@ -22,6 +23,7 @@
     - name: Create the backup
       warren.core.warren_backup:
         dest: "{{ warren_backup_dest }}"
+        name: "{{ warren_backup_name | default(omit, true) }}"
         keep: "{{ backup_answers.warren_backup_keep }}"
         passphrase: "{{ warren_backup_passphrase | default(omit, true) }}"
         passphrase_file: "{{ warren_backup_passphrase_file | default(omit, true) }}"

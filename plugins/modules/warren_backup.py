@@ -24,6 +24,12 @@ options:
       - Existing directory to write the backup to. The file is named C(CLUSTER-TIME.backup).
     type: path
     required: true
+  name:
+    description:
+      - Name of the file in O(dest), instead of the generated one. It can replace only a cluster
+        backup, and O(keep) is then ignored.
+    type: str
+    version_added: 0.4.0
   passphrase:
     description:
       - Passphrase that encrypts the backup, at least 8 characters long. The backup cannot be
@@ -119,6 +125,7 @@ def main() -> None:
     module = WarrenModule(
         {
             "dest": {"type": "path", "required": True},
+            "name": {"type": "str"},
             "passphrase": {"type": "str", "no_log": True},
             "passphrase_file": {"type": "path", "no_log": False},
             "keep": {"type": "int", "default": 0},
@@ -136,13 +143,17 @@ def back_up(module: WarrenModule) -> dict[str, Any]:
         raise InvalidInput("must not be negative", path="keep")
     if not directory.is_dir():
         raise NotFound(f"directory {directory} does not exist")
+    named = directory / params["name"] if params["name"] else None
+    if named and named.exists() and named.stat().st_size:
+        backups.check(named)
     if params["passphrase"]:
         passphrase = Secret(params["passphrase"])
     else:
         passphrase = backups.passphrase_from(params["passphrase_file"] or "")
     with module.client() as client:
         cluster = client.get_cluster()
-        path = directory / backups.name_for(cluster.spec.name, datetime.now(timezone.utc))
+        path = named or directory / backups.name_for(cluster.spec.name, datetime.now(timezone.utc))
+        keep = 0 if named else keep
         old = retention.displaced(path, keep, partial(backups.superfluous, directory, cluster.id))
         metadata: dict[str, Any] = {}
         if not module.check_mode:

@@ -36,6 +36,7 @@ from warren.cli.commands import (
     logs,
     mesh,
     node,
+    operations,
     peering,
     ranking,
     rollout,
@@ -61,6 +62,7 @@ from warren.model.errors import WarrenError
 
 _COMMANDS = (
     init,
+    operations,
     service,
     stack,
     job,

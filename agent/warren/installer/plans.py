@@ -50,11 +50,16 @@ class Inventory:
 class Request:
     """What the user asked for on the command line."""
 
-    targets: Sequence[Target] = ()
+    targets: Sequence[Target] = field(default_factory=list)
     managers: int | None = None
     edges: Sequence[Target] | None = None
     identity: str = ""
     variables: Variables = field(default_factory=dict)
+    replaces: Sequence[str] = ()
+    """The nodes of a backup. The new hosts get their names, because volumes follow the name."""
+
+    def __bool__(self) -> bool:
+        return self != Request()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -86,10 +91,13 @@ def plan(inventory: Inventory, request: Request, machines: Sequence[Machine]) ->
                 "leave out the user"
             )
     shared = {**inventory.inherited, **request.variables}
+    vacant = _vacant(request.replaces, machines)
     for machine, address in zip(machines, _advertised(inventory, shared, machines), strict=True):
         # The host may be there already, under another of its names.
         same = Target(host=machine.address or machine.target.host, port=machine.target.port)
         name = names[machine.target] = _find(same, hosts) or _node_name(machine, hosts)
+        if vacant and name not in (*request.replaces, *hosts):
+            name = names[machine.target] = vacant.pop(0)
         hosts.setdefault(name, _host_variables(machine, request.identity, address, shared))
     joining = [name for name in dict.fromkeys(names.values()) if name not in inventory.nodes]
     if joining:
@@ -142,6 +150,12 @@ def _node_name(machine: Machine, hosts: Mapping[str, Variables]) -> str:
         if LABEL.fullmatch(name) and name not in taken:
             return name
     raise InvalidInput(f"{machine.target}: found no free node name: add it to the inventory")
+
+
+def _vacant(nodes: Sequence[str], machines: Sequence[Machine]) -> list[str]:
+    """Returns the nodes whose names none of the machines would get by itself."""
+    own = {_node_name(machine, {}) for machine in machines}
+    return [name for name in nodes if name not in own]
 
 
 def _label(text: str) -> str:

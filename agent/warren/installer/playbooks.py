@@ -19,12 +19,15 @@ from pathlib import Path
 from typing import Any, TextIO
 
 import warren
+from warren.installer import probes
 from warren.model.errors import FailedPrecondition
 
-SITE = "warren.core.site"
+COLLECTION = "warren.core"
+SITE = f"{COLLECTION}.site"
 _COLLECTION = "ansible_collections/warren/core"
 _PYTHON_PATH = Path(warren.__file__).resolve().parent.parent
 _INSTALL = "pipx install --include-deps git+https://github.com/cuemby/warren-ansible.git"
+_NO_HOSTS = re.compile("Could not match supplied host pattern|provided hosts list is empty")
 _STOP_SECONDS = 5
 """How long Ansible gets to stop its workers before it is killed."""
 
@@ -80,6 +83,8 @@ class Run:
     """The hosts that each task has changed."""
     failures: dict[str, str] = field(default_factory=dict)
     """The reason for each failed host, in the order in which they failed."""
+    notes: list[Any] = field(default_factory=list)
+    """What the playbook has told the user: the messages of its `debug` tasks, and warnings."""
     messages: str = ""
     """Ansible's output that belongs to no task, such as an error in a playbook."""
     process: int = 0
@@ -88,6 +93,7 @@ class Run:
         """Applies one of ansible-runner's events."""
         data = event.get("event_data", {})
         host = data.get("host", "")
+        self.notes += [each for each in _notes(event) if each not in self.notes]
         match event["event"]:
             case "playbook_on_start":
                 self.process = event["pid"]
@@ -105,7 +111,8 @@ class Run:
                 is_clear = reason and "rc" not in data["res"]
                 self._fail(host, reason if is_clear else f"{data['task']}: {reason or 'failed'}")
             case "runner_on_unreachable":
-                self._fail(host, f"unreachable: {_reason(data['res'])}")
+                reason = _reason(data["res"])
+                self._fail(host, probes.host_key_problem(reason) or f"unreachable: {reason}")
             case "playbook_on_stats":
                 # This drops the failures that a playbook has rescued or ignored.
                 failed = {*data["failures"], *data["dark"]}
@@ -117,7 +124,9 @@ class Run:
 
     def problem(self) -> str:
         """Returns the first failure as one line. Later ones are often its consequences."""
-        lines = (f"{host}: {reason}" for host, reason in self.failures.items())
+        lines = (
+            f"{host}: {why}".removeprefix("localhost: ") for host, why in self.failures.items()
+        )
         return next(lines, "") or error_line(self.messages)
 
     def _fail(self, host: str, reason: str) -> None:
@@ -137,7 +146,7 @@ def find() -> Ansible:
         return Ansible(scripts=scripts, collections=collections)
     missing = "ansible-runner" if collections else "the collection warren.core"
     raise FailedPrecondition(
-        f"warren init needs {missing if scripts else 'ansible-core'}, which this installation "
+        f"this command needs {missing if scripts else 'ansible-core'}, which this installation "
         f"lacks: run {_INSTALL}"
     )
 
@@ -233,6 +242,16 @@ def _stopping_on_signal(state: Run) -> Iterator[_Stop]:
     finally:
         for number, handler in previous.items():
             signal.signal(number, handler)
+
+
+def _notes(event: Mapping[str, Any]) -> list[Any]:
+    data = event.get("event_data", {})
+    if event["event"] == "runner_on_ok" and data["task_action"].endswith("debug"):
+        results = data["res"].get("results", [data["res"]])
+        return [each["msg"] for each in results if each.get("msg") and not each.get("skipped")]
+    warnings = re.findall(r"^\[WARNING\]: (.*\S)", event.get("stdout", ""), re.MULTILINE)
+    # A playbook has plays for groups that a small cluster lacks.
+    return [f"warning: {each}" for each in warnings if not _NO_HOSTS.match(each)]
 
 
 def _reason(result: Mapping[str, Any]) -> str:

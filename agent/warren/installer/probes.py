@@ -155,17 +155,24 @@ def _has_changed_key(errors: str) -> bool:
     return "HAS CHANGED" in errors or "REVOKED" in errors
 
 
-def _login_problem(answer: subprocess.CompletedProcess[str]) -> str:
-    if _has_changed_key(answer.stderr):
+def host_key_problem(errors: str) -> str:
+    """Returns what to do if ssh's errors are about the host's key, or an empty string."""
+    if _has_changed_key(errors):
         return (
             "the host key has changed or is revoked: if you reinstalled the host, remove its old "
             "key with ssh-keygen -R"
         )
-    if _has_unknown_key(answer.stderr):
+    if _has_unknown_key(errors):
         return (
             "the host key is unknown: connect once with ssh to verify it, or trust it with "
             "--accept-host-keys"
         )
+    return ""
+
+
+def _login_problem(answer: subprocess.CompletedProcess[str]) -> str:
+    if problem := host_key_problem(answer.stderr):
+        return problem
     lines = answer.stderr.strip().splitlines() or answer.stdout.strip().splitlines()
     reason = lines[-1].removeprefix("ssh: ") if lines else f"exit code {answer.returncode}"
     if answer.returncode != 255:

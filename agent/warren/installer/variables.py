@@ -1,4 +1,4 @@
-"""Parses the `-e` options of `warren init`, which become variables of the inventory."""
+"""Parses the `-e` options of the commands that run a playbook."""
 
 import re
 import shlex
@@ -28,7 +28,7 @@ def parse(options: Sequence[str]) -> dict[str, Any]:
         if _SECRET.fullmatch(name):
             raise InvalidInput(
                 f"{name} would be saved as plain text: put it in the inventory with Ansible Vault, "
-                "or use --ask-become-pass for a sudo password",
+                "or use --ask-become-pass for a sudo password and --passphrase-file for a backup",
                 path="-e",
             )
     # The inventory must work from any directory.

@@ -31,9 +31,10 @@ def local_host(directory: Path) -> Path:
     return directory
 
 
-def with_site_playbook(directory: Path, text: str) -> Ansible:
+def with_site_playbook(directory: Path, text: str, **others: str) -> Ansible:
     """Returns the real Ansible with a collection whose site.yml has this text."""
     playbooks = directory / "ansible_collections/warren/core/playbooks"
     playbooks.mkdir(parents=True, exist_ok=True)
-    (playbooks / "site.yml").write_text(text)
+    for name, content in {"site": text, **others}.items():
+        (playbooks / f"{name}.yml").write_text(content)
     return Ansible(scripts=Path(sysconfig.get_path("scripts")), collections=directory)

@@ -3,7 +3,8 @@
 import shutil
 import sys
 import time
-from typing import TYPE_CHECKING
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 from warren.cli.output import terminal
 
@@ -15,6 +16,29 @@ _QUIET_SECONDS = 20
 _HOSTS_SHOWN = 3
 
 
+def change_lines(changes: Mapping[str, Sequence[str]]) -> list[str]:
+    """Returns a line for each task that a dry run reports as changed."""
+    return [
+        f"would change {', '.join(dict.fromkeys(hosts))}: {task}".replace(" localhost:", ":")
+        for task, hosts in changes.items()
+    ]
+
+
+def note_lines(note: Any) -> list[str]:
+    """Returns a playbook's messages as text, without empty fields and without wrapping commands."""
+    if isinstance(note, list | tuple):
+        return [line for each in note for line in note_lines(each)]
+    if not isinstance(note, Mapping):
+        return str(note).splitlines()
+    lines = []
+    for key, value in note.items():
+        inner = note_lines(value)
+        is_short = len(inner) == 1 and not isinstance(value, Mapping)
+        if inner:
+            lines += [f"{key}: {inner[0]}"] if is_short else [f"{key}:", *(f"  {x}" for x in inner)]
+    return lines
+
+
 class PlaybookProgress:
     """Progress on stderr. Use it as a context manager, so that the last task is cleared."""
 
@@ -23,12 +47,16 @@ class PlaybookProgress:
         self._terminal = self._stream.isatty()
         self._started = self._printed = time.monotonic()
         self._phase = self._status = ""
+        self._notes: Sequence[Any] = ()
 
     def __enter__(self) -> "PlaybookProgress":
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, failure: object, *_: object) -> None:
         self._draw("")
+        if failure:  # The command prints no result, but the playbook may have said what to do.
+            for line in note_lines(self._notes):
+                print(terminal.one_line(line), file=self._stream)
 
     def phase(self, name: str) -> None:
         """Prints a line that stays, unless that phase is the current one."""
@@ -43,6 +71,7 @@ class PlaybookProgress:
 
     def report_task(self, run: "Run") -> None:
         """Shows only the task."""
+        self._notes = run.notes
         if not run.running:
             return
         hosts = ", ".join(run.running[:_HOSTS_SHOWN])
