@@ -4,8 +4,9 @@ The whole project is checked with a dry run first, so that a rejection changes n
 are then populated from their folders (see `populate.py`), and each wave of services is applied once
 its dependencies have met their conditions.
 
-The first wave includes all other objects. It also prunes what the project no longer declares,
-because a removed service may hold a port that another one needs.
+The first wave includes all other objects, except routes, which follow their services. It also
+prunes what the project no longer declares, because a removed service may hold a port that another
+one needs.
 
 As in Docker, services that have exited are started again, except one-off tasks that have done what
 other services wait for.
@@ -31,8 +32,9 @@ from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.dependencies import DependencyCondition
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, WaitFailed
 from warren.model.features import Feature
+from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import replace
-from warren.model.routes import Route
+from warren.model.routes import NamedRoute, Route
 from warren.model.services import MountSpec, ServiceSpec
 from warren.model.tasks import DesiredState, TaskState
 from warren.model.units import format_duration
@@ -180,13 +182,18 @@ def apply(
         releasing = handovers.releases(planned.services, deployed)
         released |= releasing
         later = (*(e for e in declaration.services if e.spec.name in wave), *releasing.values())
-        result = client.apply_declaration(Declaration(services=later), without_prune)
+        waiting = set(names) - deployed
+        routes = tuple(e for e in declaration.routes if _needs(e.spec, wave))
+        routes = tuple(e for e in routes if not _needs(e.spec, waiting))
+        result = client.apply_declaration(Declaration(services=later, routes=routes), without_prune)
         result = _with_rollouts(result, applied[0])
         applied.append(start_exited(client, converted, result, wave))
     plans = [each for each in planned.services if each.after.name in released]
     # The first wave keeps what a later one stops using. The plan has it removed afterwards.
     deferred = {each.key: each for each in planned.pruned if each.later}
-    pruned = tuple(deferred.get(e.key, e) if e.stays else e for e in applied[0].pruned)
+    again = {ObjectKey(kind=ObjectKind.ROUTE, name=each.spec.name) for each in declaration.routes}
+    removed = (each for each in applied[0].pruned if each.key not in again)
+    pruned = tuple(deferred.get(each.key, each) if each.stays else each for each in removed)
     return _with_volumes(replace(_merge_results(applied, names, plans), pruned=pruned), created)
 
 
@@ -287,7 +294,8 @@ def _first_wave(
 ) -> Declaration:
     """Returns the first wave's declaration.
 
-    Existing services of later waves are kept, and change only to release what `wave` needs.
+    Existing services of later waves are kept, and change only to release what `wave` needs. Their
+    existing routes are kept as they are, unless they still lead to a service that is pruned.
     """
     existing = {each.after.name for each in planned.services if each.before is not None}
     services: list[Declared[ServiceSpec]] = []
@@ -296,7 +304,21 @@ def _first_wave(
             services.append(each)
         elif each.spec.name in existing:
             services.append(releases.get(each.spec.name, replace(each, fields=("name",))))
-    return replace(declaration, services=tuple(services))
+    waiting = {each.spec.name for each in declaration.services}.difference(wave)
+    gone = {each.key.name for each in planned.pruned if each.key.kind is ObjectKind.SERVICE}
+    kept = {e.after.name for e in planned.routes if e.before and not _needs(e.before, gone)}
+    routes = (
+        replace(each, fields=("name",)) if _needs(each.spec, waiting) else each
+        for each in declaration.routes
+        if each.spec.name in kept or not _needs(each.spec, waiting)
+    )
+    return replace(declaration, services=tuple(services), routes=tuple(routes))
+
+
+def _needs(route: NamedRoute, services: Collection[str]) -> bool:
+    """Returns True if the route sends requests to one of the services."""
+    auth = route.forward_auth
+    return route.service in services or (auth is not None and auth.service in services)
 
 
 def _merge_results(
@@ -309,6 +331,7 @@ def _merge_results(
         services[plan.after.name] = replace(
             last, changed=True, before=plan.before, changes=plan.changes
         )
+    routes = {each.after.name: each for result in applied for each in result.routes}
     provenances: dict[str, Any] = {}
     for result in reversed(applied):
         provenances |= result.provenances
@@ -316,6 +339,7 @@ def _merge_results(
         applied[0],
         changed=any(result.changed for result in applied),
         services=tuple(services[name] for name in names),
+        routes=tuple(routes.values()),
         provenances=provenances,
     )
 

@@ -21,6 +21,7 @@ from warren.compose.converting import (
     namespaces,
     networks,
     references,
+    sections,
     services,
     sidecars,
     snapshots,
@@ -91,8 +92,13 @@ class ConvertedProject:
 
     @property
     def sections_with_defaults(self) -> Sections:
-        """Returns the sections with null for each omitted service field, which resets it."""
-        return {**self.sections, "services": list(map(_with_defaults, self.sections["services"]))}
+        """Returns the sections with null for each omitted field of a service, or of an object in
+        the top-level `x-warren`, which resets it.
+        """
+        found = {**self.sections, "services": list(map(_with_defaults, self.sections["services"]))}
+        for section in found.keys() & sections.KINDS:
+            found[section] = [sections.with_defaults(section, each) for each in found[section]]
+        return found
 
 
 def _with_defaults(service: Manifest) -> Manifest:
@@ -185,6 +191,7 @@ def convert(
             "volumes": stored,
             "configs": list(scope.configs.values()),
             "secrets": list(scope.secrets.values()),
+            **sections.declared(project, diagnostics),
         },
         notes=jobs.with_written_paths(project, (*project.notes, *diagnostics)),
         dependencies=dependencies,

@@ -50,7 +50,8 @@ def convert(options: Options) -> int:
             each["name"]: _without(without_secret_values(each), "name", "value")
             for each in manifests
         }
-        data |= {section: named} if named else {}
+        # Custom resources of different kinds can have the same name.
+        data |= {section: named if len(named) == len(manifests) else manifests} if named else {}
     for secret in converted.sections["secrets"]:
         if "value" in secret:
             common.print_stderr(
