@@ -76,8 +76,7 @@ def execute(options: Options) -> int:
     if not command:
         raise InvalidInput("is required; usage: warren exec NAME -- COMMAND", path="command")
     target = containers.qualified(options.service, options.container)
-    has_input = not options.no_stdin and _can_read_stdin()
-    terminal = _terminal(options, has_input=has_input)
+    has_input, terminal = streams(options)
     timeout = options.exec_timeout
     if timeout is None:
         timeout = timedelta() if terminal else TIMEOUT
@@ -101,14 +100,25 @@ def execute(options: Options) -> int:
             if terminal:
                 common.print_stderr(f"{cause}: running the command without stdin or a TTY")
             return _exec_without_stdin(client, target, command, timeout or TIMEOUT)
-        interrupted = threading.Event()
-        with _raw_terminal(running) if terminal else _forward_signals(running, interrupted):
-            if has_input:
-                feeder = threading.Thread(
-                    target=_forward_stdin, args=(running, interrupted), daemon=True
-                )
-                feeder.start()
-            code = _stream_output(running)
+        return relay(running, has_input=has_input, has_terminal=bool(terminal))
+
+
+def streams(options: Options) -> tuple[bool, tuple[int, int] | None]:
+    """Returns whether the command gets stdin, and the size of its TTY if it gets one."""
+    has_input = not options.no_stdin and _can_read_stdin()
+    return has_input, _terminal(options, has_input=has_input)
+
+
+def relay(running: "RunningCommand", *, has_input: bool, has_terminal: bool) -> int:
+    """Connects the command to this process's streams and signals, and returns its exit code."""
+    interrupted = threading.Event()
+    with _raw_terminal(running) if has_terminal else _forward_signals(running, interrupted):
+        if has_input:
+            feeder = threading.Thread(
+                target=_forward_stdin, args=(running, interrupted), daemon=True
+            )
+            feeder.start()
+        code = _stream_output(running)
     return _report_kill(code)
 
 
