@@ -418,6 +418,9 @@ def apply(module: WarrenModule) -> dict[str, Any]:
     declaration, ownership = declarations.read(module, projects)
     with module.client() as client:
         declaration, images = builds.prepare(module, client, declaration, ownership)
+        projects, declaration = compose.with_images(
+            module, client, projects, declaration, ownership
+        )
         if lease is None:
             applied, late = compose.apply(module, client, projects, declaration, ownership), {}
         else:

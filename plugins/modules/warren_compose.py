@@ -60,6 +60,14 @@ options:
     type: bool
     default: false
     version_added: 0.3.0
+  pull:
+    description:
+      - Overrides each service's C(pull_policy). V(always) looks up the tags again, and deploys the
+        images that they now point to. V(missing) and V(never) keep the digests that the application
+        has.
+    type: str
+    choices: [always, missing, never]
+    version_added: 0.4.0
   take_over:
     description: Whether to transfer objects that belong to another owner to this application.
     type: bool
@@ -193,6 +201,7 @@ def main() -> None:
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "prune_volumes": {"type": "bool", "default": False},
             "without_docker_socket": {"type": "bool", "default": False},
+            "pull": {"type": "str", "choices": ["always", "missing", "never"]},
             "take_over": {"type": "bool", "default": False},
             **builds.BUILD_ARGUMENTS,
             **WAIT_ARGUMENTS,
@@ -215,6 +224,9 @@ def reconcile(module: WarrenModule) -> dict[str, Any]:
     declaration, ownership = declarations.application_declaration(module, projects, owner)
     with module.client() as client:
         declaration, images = builds.prepare(module, client, declaration, ownership)
+        projects, declaration = compose.with_images(
+            module, client, projects, declaration, ownership
+        )
         applied = compose.apply(module, client, projects, declaration, ownership)
         applied = builds.readable(applied, images)
         results = declarations.results_of(module, client, applied, owner)

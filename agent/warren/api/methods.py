@@ -116,6 +116,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "PruneImages", USERS, changes=True),
     Method("Control", "PushImage", DEPLOYERS, changes=True),
     Method("Control", "UploadBlob", DEPLOYERS, changes=True, repeatable=False),
+    Method("Control", "ResolveImage", DEPLOYERS, changes=True),
     Method("Control", "GetPushedImage", READERS),
     Method("Control", "ListPushedImages", READERS),
     Method("Control", "DeletePushedImage", DEPLOYERS, changes=True),

@@ -15,18 +15,27 @@ other services wait for.
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
-from functools import partial
+from functools import cache, partial
 from itertools import pairwise
 from typing import Any
 
 from warren.client import Client, declaration_files, restarts, rollouts, runs, waits, watching
 from warren.client.answers import DeclarationApplied, ServiceRestarted
 from warren.compose import handovers, populate
-from warren.compose.converting import ConvertedProject, builds, convert, folders, snapshots, waves
+from warren.compose.converting import (
+    ConvertedProject,
+    builds,
+    convert,
+    files,
+    folders,
+    image_defaults,
+    snapshots,
+    waves,
+)
 from warren.compose.converting.names import label, stack
 from warren.compose.converting.proxies import projects as proxies
 from warren.compose.converting.proxies.ingress import Ingress
-from warren.compose.project import Project
+from warren.compose.project import ImageLookup, Project
 from warren.model import containers, declarations
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.dependencies import DependencyCondition
@@ -49,26 +58,40 @@ _STARTED = Change(path="state", before="exited", after="running")
 
 
 def convert_for(
-    client: Client, project: Project, owner: str = "", *, without_docker_socket: bool = False
+    client: Client,
+    project: Project,
+    owner: str = "",
+    *,
+    without_docker_socket: bool = False,
+    awaits_images: bool = False,
 ) -> ConvertedProject:
     """Converts the project so that its folders keep the volumes that they have in the cluster.
 
-    `owner` is the owner of the declaration, if that is not the project itself.
+    `owner` is the owner of the declaration, if that is not the project itself. With
+    `awaits_images`, the result is provisional, and goes to `images.apply` after the builds.
     """
     ingress = _ingress(client, project) if proxies.needs_ingress(project) else None
     deployed = _deployed(client, (owner, stack(project))) if any(folders.binds(project)) else None
     convert_project = partial(
         convert,
-        project,
+        read_path=cache(files.read_path),
         deployed=deployed,
         ingress=ingress,
         without_docker_socket=without_docker_socket,
     )
-    converted = convert_project(keeps_image_volumes=True)
-    if converted.refusals or client.get_cluster().commands_version >= _IMAGE_VOLUMES_SINCE:
-        return converted
+    first = replace(project, images=lambda _: image_defaults.PENDING) if awaits_images else project
+    converted = convert_project(first, keeps_image_volumes=True)
     # Once the last manager is upgraded, the leader sets the key itself.
-    return convert_project(keeps_image_volumes=False)
+    keeps = (
+        bool(converted.refusals) or client.get_cluster().commands_version >= _IMAGE_VOLUMES_SINCE
+    )
+    if not keeps:
+        converted = convert_project(first, keeps_image_volumes=False)
+
+    def with_images(images: ImageLookup) -> ConvertedProject:
+        return convert_project(replace(project, images=images), keeps_image_volumes=keeps)
+
+    return replace(converted, with_images=with_images) if awaits_images else converted
 
 
 def _deployed(client: Client, owners: Collection[str]) -> folders.DeployedState:

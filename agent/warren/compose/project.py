@@ -5,8 +5,12 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from warren.model.image_settings import ImageSettings
+
 TRIGGERS = "x-warren-triggers"
 """The key that marks a top-level job among the services, and holds its triggers."""
+ImageLookup = Callable[[str], ImageSettings | None]
+"""Returns the settings of the image with this name, or None if they are unknown."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,3 +82,4 @@ class Project:
     """The source location of each path, down to the keys of services."""
     written: Mapping[str, str] = field(default_factory=dict, compare=False)
     """The original spelling of relative and `~` paths, keyed by absolute path."""
+    images: ImageLookup = field(default=lambda _name: None, compare=False, repr=False)

@@ -15,6 +15,7 @@ from typing import Any
 
 from warren.compression import GZIP_MAGIC, ZSTD_MAGIC
 from warren.images.archives import CHUNK_BYTES, Extent, damaged
+from warren.model import image_settings
 from warren.model.errors import InvalidInput
 from warren.model.image_trees import DIGEST
 
@@ -52,6 +53,7 @@ class LocalImage:
     architectures: tuple[str, ...]
     volumes: tuple[str, ...]
     user: str
+    settings: image_settings.ImageSettings | None = None
     contents: Mapping[str, Extent | bytes] = field(repr=False)
 
     @property
@@ -160,6 +162,7 @@ class _Reader:
                 sorted({str(path) for each in settings for path in each.get("Volumes") or ()})
             ),
             user=str(settings[0].get("User") or ""),
+            settings=image_settings.from_config(settings[0]),
             contents={digest: self.contents[digest] for digest in self._blobs},
         )
 

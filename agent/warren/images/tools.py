@@ -5,6 +5,7 @@ A tool runs with the user's environment, so `DOCKER_HOST`, Docker contexts, regi
 """
 
 import os
+import re
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -65,13 +66,14 @@ class Tool:
                 "save",
                 "--quiet",
                 "--format",
-                "oci-archive",
+                "docker-archive" if self._has_check(reference) else "oci-archive",
                 "--output",
                 "image",
                 reference,
             )
         else:
-            arguments = ("push", "--quiet", "--remove-signatures", reference, "oci:image")
+            kept = ("--format=v2s2",) if self._has_check(reference) else ()
+            arguments = ("push", "--quiet", "--remove-signatures", *kept, reference, "oci:image")
         done = self.run(*arguments, directory=directory)
         if done.returncode:
             raise DriverError(f"{self.name} cannot export {reference}: {_cause(done)}")
@@ -99,6 +101,11 @@ class Tool:
             raise DriverError(f"{self.name} did not respond within {timeout} seconds") from error
         except OSError as error:
             raise DriverError(f"cannot run {self.program}: {error.strerror}") from error
+
+    def _has_check(self, reference: str) -> bool:
+        """Returns whether the image has a HEALTHCHECK, which a conversion to OCI would drop."""
+        described = self.run("inspect", "--type", "image", reference).stdout
+        return re.search(r'"Healthcheck":\s*\{', described, re.IGNORECASE) is not None
 
     def _is_list(self, reference: str) -> bool:
         return self.name != "docker" and self.succeeds("manifest", "exists", reference)

@@ -29,6 +29,7 @@ from warren.manager.api.custom_resources import CustomResourcesApi
 from warren.manager.api.declarations import DeclarationsApi
 from warren.manager.api.events import EventsApi
 from warren.manager.api.identities import IdentitiesApi
+from warren.manager.api.image_tags import ImageTagsApi
 from warren.manager.api.images import ImagesApi
 from warren.manager.api.imports import ImportsApi
 from warren.manager.api.jobs import JobsApi
@@ -96,6 +97,7 @@ def api_handlers(
 ) -> dict[str, RpcHandler]:
     """Returns the handlers of all services except the streams, keyed by full method name."""
     streams = streams or StreamRelays(context, sessions)
+    inspector = ImageInspector(sessions, context.now)
     declared = {
         ObjectKind.SECRET: SecretsApi(context),
         ObjectKind.CONFIG: ConfigsApi(context),
@@ -105,7 +107,7 @@ def api_handlers(
             context, query_member, sessions.ca_followed, silence, sessions.identity_reports
         ),
         ObjectKind.SERVICE: ServicesApi(
-            context, convergence, ImageInspector(sessions, context.now), autoscale_status, prepuller
+            context, convergence, inspector, autoscale_status, prepuller
         ),
         ObjectKind.IMPORT: ImportsApi(context),
         ObjectKind.ROUTE: RoutesApi(context, sessions),
@@ -128,6 +130,7 @@ def api_handlers(
         EventsApi(context, event_log or EventLog(context)),
         IdentitiesApi(context, sessions),
         ImagesApi(context, sessions),
+        ImageTagsApi(context, inspector),
         NodeChecksApi(context, sessions),
         JobsApi(context),
         LeasesApi(context),

@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass
 
+from warren.model.image_settings import ImageSettings
+
 NO_RESPONSE = "cannot inspect image"
 """The start of a worker's error if the registry sent no usable response, not even a refusal."""
 NOT_IN_REGISTRY = "does not exist in its registry"
@@ -63,3 +65,5 @@ class ImageFindings:
     """The paths that the image declares as volumes."""
     user: str = ""
     """The user that the image runs as, such as `1000` or `web:web`. Empty means root."""
+    settings: ImageSettings | None = None
+    """None if they are unknown, because the node is too old or cannot read them."""

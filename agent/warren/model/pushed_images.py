@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from enum import Enum
 
 from warren.model import image_names
+from warren.model.image_settings import ImageSettings
 
 COPIES = 2
 """The number of nodes that hold each image, if the cluster has that many."""
@@ -48,6 +49,7 @@ class ImageContent:
     volumes: tuple[str, ...] = ()
     """The paths that the image declares as volumes."""
     user: str = ""
+    settings: ImageSettings | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,6 +74,8 @@ class PushedImage:
     """True if the image was removed. The record remains until there are no leftovers."""
     pushed_at: datetime
     """The time of the latest push that changed the record."""
+    settings: ImageSettings | None = None
+    """None if the image was pushed by or to a release before 0.4.0."""
 
     @property
     def short_digest(self) -> str:

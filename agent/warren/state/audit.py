@@ -26,6 +26,7 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.BeginVolumeMove: ("requested a move of", "volume", "name"),
     c.CancelVolumeMove: ("canceled the move of", "volume", "name"),
     c.PutImage: ("pushed", "image", "reference"),
+    c.PutImageTag: ("resolved", "image", "reference"),
     c.RemoveImage: ("removed", "image", "reference"),
     c.RemoveRanking: ("removed", "ranking", "name"),
     c.FinishCustomResourceDeletion: ("finished the deletion of", "custom-resource", "key"),

@@ -11,6 +11,7 @@ from warren.model.certificates import Certificate
 from warren.model.clusters import Cluster, JoinToken
 from warren.model.custom_resources import CustomResource, CustomResourceDefinition
 from warren.model.errors import NotFound
+from warren.model.image_tags import ImageTag
 from warren.model.imports import Import
 from warren.model.leases import Lease
 from warren.model.nodes import Node
@@ -55,6 +56,8 @@ class ClusterState(Cached):
     """The volumes by name."""
     images: Mapping[str, PushedImage] = field(default_factory=dict)
     """The pushed images by digest."""
+    image_tags: Mapping[str, ImageTag] = field(default_factory=dict)
+    """The digests of the stacks' tags, by `image_tags.key`."""
     accesses: Mapping[str, Access] = field(default_factory=dict)
     """The user credentials by ID."""
     leases: Mapping[str, Lease] = field(default_factory=dict)

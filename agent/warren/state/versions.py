@@ -34,6 +34,7 @@ from warren.model.custom_resources import (
     CustomResourceDefinitionSpec,
     CustomResourceSpec,
 )
+from warren.model.image_tags import ImageTag
 from warren.model.imports import Import, ImportSpec
 from warren.model.jobs import Calendar, JobPolicy
 from warren.model.leases import Lease
@@ -110,6 +111,7 @@ SINCE: dict[type, int] = {
     CustomResource: 6,
     CustomResourceSpec: 6,
     Nomination: 7,
+    ImageTag: 7,
 }
 """The version of each command and model type that was added after version 1."""
 _ROUTE_FIELDS_V6 = (
@@ -260,6 +262,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     **{(kind, "imported"): 6 for kind in (VersionedSecret, VersionedConfig)},
     **{(ServiceSpec, name): 7 for name in ("keep_image_volumes", "disposable_paths")},
     (Sidecar, "optional"): 7,
+    (PushedImage, "settings"): 7,
     (TaskStatus, "image_volumes"): 7,
     (Task, "nomination"): 7,
     (NodeDescription, "reserved_ports"): 7,

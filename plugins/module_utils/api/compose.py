@@ -11,6 +11,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from datetime import timedelta
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
@@ -44,10 +45,11 @@ def projects_of(
 
     project = reading.load(files, environment=os.environ, **load_options)
     owner = module.params.get("owner") or ""
-    # An older release of the package lacks the parameter.
+    # An older release of the package lacks these parameters.
     consent = {"without_docker_socket": True} if module.params["without_docker_socket"] else {}
+    pins = {"awaits_images": True} if find_spec("warren.compose.images") else {}
     with module.client() as client:
-        converted = _convert_for(module)(client, project, owner, **consent)
+        converted = _convert_for(module)(client, project, owner, **consent, **pins)
     if module.check_mode:
         for note in notes_of((converted,)):
             module.warn(note)
@@ -77,6 +79,35 @@ def _convert_for(module: WarrenModule) -> Callable[..., ConvertedProject]:
     except ImportError as error:  # An older release would back writable directories with memory.
         module.fail_json(msg=imports.advice(error))
     return convert_for
+
+
+def with_images(
+    module: WarrenModule,
+    client: Client,
+    projects: Sequence[ConvertedProject],
+    declaration: Declaration,
+    ownership: Ownership,
+) -> tuple[tuple[ConvertedProject, ...], Declaration]:
+    """Pins the application's images, and applies their settings. This follows the builds."""
+    pull = module.params.get("pull") or ""
+    if not projects or not (pull or hasattr(projects[0], "with_images")):
+        return tuple(projects), declaration
+    try:
+        from warren.compose import images
+    except ImportError as error:
+        module.fail_json(msg=imports.advice(error))
+    converted, declaration = images.apply(
+        client,
+        projects[0],
+        declaration,
+        ownership,
+        pull=pull,
+        recreate=module.params.get("recreate") == "always",
+        dry_run=module.check_mode,
+    )
+    for note in converted.image_notes if module.check_mode else ():
+        module.warn(note)
+    return (converted,), declaration
 
 
 def notes_of(projects: Sequence[ConvertedProject]) -> list[str]:

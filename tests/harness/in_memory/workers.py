@@ -20,6 +20,7 @@ from warren.manager.workers.dispatcher import Dispatcher
 from warren.model.assignments import Assignment, AssignmentDelta
 from warren.model.errors import WarrenError
 from warren.model.identity_ca import IdentityReport, ServedIdentity
+from warren.model.image_settings import ImageSettings
 from warren.model.images import ImageFindings
 from warren.model.links import BorderReport, LinkReport
 from warren.model.node_checks import (
@@ -60,7 +61,7 @@ class Hosts:
     images: dict[str, NodeImages] = field(default_factory=dict)
     """The images on each node."""
     image_findings: dict[str, ImageFindings] = field(default_factory=dict)
-    """The registry's metadata for each image."""
+    """The registry's metadata for each image. Other images count as imported."""
     image_errors: dict[str, str] = field(default_factory=dict)
     """The error with which every pull and inspection of an image fails, by image."""
     slow_images: set[str] = field(default_factory=set)
@@ -246,7 +247,8 @@ class SimulatedWorker:
                 if self._hosts.stop_tasks:
                     self.report(task, state=TaskState.STOPPED, address="")
             elif state is TaskState.ASSIGNED:
-                self.report(task, **_outcome(task))
+                found = self._hosts.image_findings.get(task.template.image)
+                self.report(task, **_outcome(task), image_digest=found.digest if found else "")
         self._request_identities(renew=False)
         self._report_links(assignment)
         if assignment.mesh.rotating and self._hosts.rotate_keys:
@@ -352,9 +354,9 @@ class SimulatedWorker:
 
     def _examine(self, image: str) -> warren_pb2.ImageExamined:
         findings = self._hosts.image_findings.get(image)
-        if findings is None:
-            error = self._hosts.image_errors.get(image, "the registry does not respond")
-            return warren_pb2.ImageExamined(error=error)
+        if findings is None and image in self._hosts.image_errors:
+            return warren_pb2.ImageExamined(error=self._hosts.image_errors[image])
+        findings = findings or ImageFindings(digest="", user="app", settings=ImageSettings())
         return warren_pb2.ImageExamined(findings=convert.to_message(findings))
 
     def _links(self) -> list[warren_pb2.MeshLink]:

@@ -45,6 +45,8 @@ MAY_BE_IGNORED = {
     *("foresee", "foreseen"),
     # These come with a method that the leader lacks too.
     *("ExecStart.user", "ExecStart.copy", "ExecStart.upload"),
+    # `compose up` says that the settings of such an image are unknown.
+    "ImageContent.settings",
     # An operator gets a certificate for one year. The other roles have versions.
     *("IssueOperatorCertificateRequest.role", "IssueOperatorCertificateRequest.valid"),
 }

@@ -20,6 +20,7 @@ from warren.model.errors import (
     Unavailable,
     Unsupported,
 )
+from warren.model.image_tags import ResolvedImage
 from warren.model.pushed_images import (
     PRUNE_AGE,
     PRUNE_KEEP,
@@ -35,6 +36,8 @@ if TYPE_CHECKING:
 
 _ROUNDS = 8
 """The number of times that the client sends blobs, to the same node or to another one."""
+_RESOLVE_SECONDS = 16.0
+"""The time that the manager may wait for a registry, in addition to the client's timeout."""
 
 Progress = Callable[[int, int], None]
 """Takes the number of bytes that the receiving node has got, and the number that it lacked."""
@@ -67,6 +70,7 @@ class PushedImageCalls(RpcCalls):
             architectures=image.architectures,
             volumes=image.volumes,
             user=image.user,
+            settings=image.settings,
         )
         request = warren_pb2.PushImageRequest(
             name=name, content=convert.to_message(content), source_hash=source_hash, dry_run=dry_run
@@ -101,6 +105,31 @@ class PushedImageCalls(RpcCalls):
         request = warren_pb2.PushImageRequest(name=name, content=content, dry_run=dry_run)
         response = self._call("PushImage", request)
         return convert.from_message(response.result, ImagePush)
+
+    def resolve_image(
+        self,
+        stack: str,
+        image: str,
+        *,
+        pull: bool = False,
+        registry_secret: str = "",
+        secret_value: bytes | None = None,
+        dry_run: bool = False,
+    ) -> ResolvedImage:
+        """Returns what the name stands for in the stack. With `pull`, the tag is looked up again.
+
+        `secret_value` is the value of `registry_secret`, if that is not stored yet.
+        """
+        request = warren_pb2.ResolveImageRequest(
+            stack=stack,
+            image=image,
+            pull=pull,
+            registry_secret=registry_secret,
+            secret_value=secret_value,
+            dry_run=dry_run,
+        )
+        response = self._call("ResolveImage", request, duration=_RESOLVE_SECONDS)
+        return convert.from_message(response, ResolvedImage)
 
     def find_pushed_image(self, name: str = "", *, source_hash: str = "") -> PushedImageView | None:
         """Returns the image with this name or digest, or with this source hash, if there is one."""

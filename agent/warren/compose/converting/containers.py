@@ -78,7 +78,7 @@ def _pull_policy(value: Any, path: str, service: ComposeService) -> Manifest:
         return {}
     if value not in _PULL_POLICIES:
         service.diagnostics.converted(
-            path, f"{value} becomes always: the registry is checked each time a task starts"
+            path, f"{value} becomes always: every up looks for a newer image"
         )
     return {"pull": _PULL_POLICIES.get(str(value), "always")}
 

@@ -33,7 +33,7 @@ def _health(value: Any, path: str, service: ComposeService) -> Manifest:
         return {}
     if not kind:
         service.diagnostics.ignored(
-            path, "Warren does not use the image's own health check: specify test"
+            path, "it has no test, and the image's HEALTHCHECK is not known"
         )
         return {}
     interval = _interval(value)

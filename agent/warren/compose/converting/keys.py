@@ -101,7 +101,9 @@ SERVICE: Mapping[str, KeySupport] = {
     "extra_hosts": _converted("`extra_hosts`; `host-gateway` is ignored"),
     "gpus": _converted("`resources.reservations.gpus`; no two tasks share a GPU"),
     "group_add": _converted("`security.groups`"),
-    "healthcheck": _converted("`health`, with Docker's defaults and an unlimited `start_period`"),
+    "healthcheck": _converted(
+        "`health`, with the image's and Docker's defaults, and an unlimited `start_period`"
+    ),
     "hostname": _converted(
         "`hostname`, up to the first dot; the full name is added to `hostname_aliases`"
     ),

@@ -4,7 +4,7 @@
 the diagnostics, and must not apply anything if there are errors.
 """
 
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from datetime import timedelta
 
@@ -14,6 +14,7 @@ from warren.compose.converting import (
     files,
     folders,
     healthchecks,
+    image_defaults,
     inherited_volumes,
     jobs,
     modes,
@@ -35,7 +36,7 @@ from warren.compose.converting.proxies import projects as proxies
 from warren.compose.converting.proxies.ingress import Ingress
 from warren.compose.converting.scopes import ComposeService, Manifest, ProjectScope, merged
 from warren.compose.converting.waves import Conditions, waves
-from warren.compose.project import Note, Project
+from warren.compose.project import ImageLookup, Note, Project
 from warren.model.declarations import Sections
 from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
@@ -65,6 +66,12 @@ class ConvertedProject:
     """The snapshots of local folders that neither this revision nor the previous one mounts."""
     wait_timeout: timedelta = healthchecks.WAIT_TIMEOUT
     """A timeout that is long enough for the service with the slowest health check."""
+    with_images: "Callable[[ImageLookup], ConvertedProject] | None" = field(
+        default=None, compare=False, repr=False
+    )
+    """Converts the project again. If it is set, the conversion is not final without it."""
+    image_notes: tuple[str, ...] = ()
+    """The lines that `images.apply` has added."""
 
     @property
     def refusals(self) -> tuple[Diagnostic, ...]:
@@ -88,7 +95,7 @@ class ConvertedProject:
     @property
     def warning_lines(self) -> tuple[str, ...]:
         """Returns the warnings as lines of text."""
-        return format_notes(self.warnings)
+        return (*format_notes(self.warnings), *self.image_notes)
 
     @property
     def sections_with_defaults(self) -> Sections:
@@ -257,7 +264,7 @@ def _report_dependencies(
     for key, conditions in depends.items():
         for name, condition in conditions.items():
             path = f"services.{key}.depends_on.{name}"
-            check = project.services[name].get("healthcheck") or {}
+            has_check = image_defaults.may_have_check(project, name)
             if (
                 name in job_keys
                 and condition is not DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY
@@ -265,7 +272,7 @@ def _report_dependencies(
                 completed = DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY.value
                 text = f"{name} is a job, which `up` runs only for {completed}"
                 diagnostics.converted(path, text)
-            elif condition is DependencyCondition.SERVICE_HEALTHY and not check.get("test"):
+            elif condition is DependencyCondition.SERVICE_HEALTHY and not has_check:
                 text = (
                     f"{name} has no healthcheck in this file, so it counts as healthy once it is "
                     "running"

@@ -10,6 +10,7 @@ from warren.compose.converting import (
     devices,
     env_files,
     healthchecks,
+    image_defaults,
     modes,
     mounts,
     names,
@@ -70,7 +71,8 @@ _SOURCES = {
 
 def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest:
     """Returns the service's manifest, with only the fields that the file sets."""
-    path, compose = f"services.{service.key}", _with_route_ports(service.compose)
+    path = f"services.{service.key}"
+    compose = image_defaults.completed(service, _with_route_ports(service.compose))
     found: Manifest = {"name": service.name, "stack": names.stack(service.scope.project)}
     if compose.get("image"):
         found["image"] = compose["image"]
@@ -121,8 +123,8 @@ def _closed_for_proxy(
     elif "ports" not in overrides and (dependents := _dependents(service)):
         service.diagnostics.rejected(
             path,
-            f"{', '.join(dependents)} could not connect, because a proxy ignores the image's "
-            "EXPOSE: list the ports in expose, or set ports: [] under x-warren if it has none",
+            f"{', '.join(dependents)} could not connect, because a proxy needs to know the "
+            "ports: list them in expose, or set ports: [] under x-warren if it has none",
         )
     else:
         text = "no other service can connect, because no port is listed in ports or expose"

@@ -125,6 +125,7 @@ def record(
         architectures=content.architectures,
         volumes=content.volumes,
         user=content.user,
+        settings=content.settings if content.settings and content.settings.fits else None,
         source_hashes=(source_hash,) if source_hash else (),
         holders=tuple(node.id for node in holders),
         pushed_at=now,
@@ -136,6 +137,7 @@ def is_recorded(state: ClusterState, pushed: PushedImage) -> bool:
     stored = images.find(state, pushed.digest)
     return (
         stored is not None
+        and pushed.settings in (None, stored.settings)
         and set(pushed.names) <= set(stored.names)
         and set(pushed.source_hashes) <= set(stored.source_hashes)
         and set(pushed.holders) <= set(stored.holders)

@@ -28,14 +28,17 @@ def change_command(
     new_id: str,
     by: str,
     now: datetime,
+    keeps_revision: bool = False,
 ) -> PutService | StartRollout:
     """Returns the command that stores `spec`, which starts a rollout if the task template changed.
 
     A retained revision with the same template is reused, so its remaining tasks need no
     replacement. A job's new template applies to later runs, without a rollout.
     """
-    if before is None or spec.is_job or same_template(before.spec, spec):
-        return PutService(spec=spec, expected_version=expected_version, now=now)
+    if before is None or spec.is_job or keeps_revision or same_template(before.spec, spec):
+        return PutService(
+            spec=spec, expected_version=expected_version, now=now, keeps_revision=keeps_revision
+        )
     template = template_of(spec)
     kept = (each.number for each in before.revisions if each.template == template)
     number = next(kept, 0)

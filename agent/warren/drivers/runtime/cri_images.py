@@ -18,6 +18,7 @@ import grpc
 from warren.config import REGISTRY_CONFIG_DIR
 from warren.drivers.host import disks
 from warren.drivers.runtime import (
+    content_blobs,
     cri_errors,
     cri_instances,
     cri_pb2_grpc,
@@ -26,8 +27,10 @@ from warren.drivers.runtime import (
     registry_hosts,
 )
 from warren.drivers.runtime import cri_pb2 as cri
+from warren.drivers.runtime.containerd_calls import NAMESPACE
 from warren.drivers.runtime.image_sources import PulledImages
 from warren.drivers.runtime.registry_client import RegistryClient
+from warren.model import image_settings
 from warren.model.errors import RuntimeUnavailable
 from warren.model.image_names import full_name
 from warren.model.images import DiskSpace, HostImage, ImageFindings
@@ -115,7 +118,17 @@ class CriImages:
             return None
         config = image_spec.get("config") or {}
         volumes = tuple(sorted(config.get("Volumes") or {}))
-        return ImageFindings(digest="", volumes=volumes, user=config.get("User") or "")
+        user, settings = config.get("User") or "", await self._settings(found.id)
+        return ImageFindings(digest="", volumes=volumes, user=user, settings=settings)
+
+    async def _settings(self, image_id: str) -> image_settings.ImageSettings | None:
+        """Reads the image's own config, because CRI's copy lacks Docker's HEALTHCHECK."""
+        try:
+            async with asyncio.timeout(_CALL_TIMEOUT):
+                chunks = [e async for e in content_blobs.read(self._open(), image_id, NAMESPACE)]
+            return image_settings.from_config(json.loads(b"".join(chunks)).get("config") or {})
+        except (grpc.aio.AioRpcError, TimeoutError, ValueError):
+            return None
 
     async def _image_status(self, image: str) -> tuple[cri.Image, Mapping[str, Any]]:
         """Returns the runtime's record of the image and its OCI config. Both are empty if

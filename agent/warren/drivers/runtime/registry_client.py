@@ -24,7 +24,7 @@ from warren import tls
 from warren.drivers.outbound import http_requests
 from warren.drivers.outbound.http_requests import Origin, origin_of
 from warren.drivers.runtime.registry_hosts import RegistryHost
-from warren.model import registries
+from warren.model import image_settings, registries
 from warren.model.errors import CredentialsRefused, ImageUnavailable
 from warren.model.image_names import full_name, registry_of, repository_of
 from warren.model.images import NO_RESPONSE, NOT_IN_REGISTRY, ImageFindings
@@ -100,6 +100,7 @@ class RegistryClient:
             architectures=architectures,
             volumes=tuple(sorted(map(str, runtime_config.get("Volumes") or {}))),
             user=str(runtime_config.get("User") or ""),
+            settings=image_settings.from_config(runtime_config),
         )
         if len(self._cache) >= _CACHE_SIZE:
             self._cache.clear()

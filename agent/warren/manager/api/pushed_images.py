@@ -34,7 +34,7 @@ from warren.model.pushed_images import (
     PushedImage,
     pushed_name,
 )
-from warren.state import images
+from warren.state import images, versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutImage, RemoveImage
 
@@ -92,6 +92,8 @@ class PushedImagesApi:
         pushes.check_request(request.name, content, request.source_hash)
         name, state = pushed_name(request.name), await self._context.store.barrier()
         self._context.store.require_support(PutImage)
+        if not self._context.store.knows(versions.FIELDS_SINCE[PushedImage, "settings"]):
+            content = replace(content, settings=None)
         pushes.check_architectures(state, name, content.architectures)
         pushes.check_limits(state, name, content.digest)
         push = _Push(

@@ -10,6 +10,7 @@ from typing import Any
 from warren.api import convert, warren_pb2
 from warren.core.base import redaction
 from warren.core.declarations import handovers
+from warren.core.images import tags
 from warren.core.placement import rankings
 from warren.core.plans import dependencies, route_settings, service_mesh, services
 from warren.core.plans import imports as import_plans
@@ -45,7 +46,7 @@ from warren.model.autoscaling import AutoscaleStatus
 from warren.model.errors import WarrenError
 from warren.model.nodes import Node
 from warren.model.rollouts import UpdatePolicy
-from warren.model.services import Service, ServiceSpec
+from warren.model.services import Service, ServiceSpec, same_template
 from warren.model.sidecars import SIDECARS_MAX
 from warren.model.views import ServiceApplied, ServiceView
 from warren.state import references, routes, versions
@@ -63,6 +64,7 @@ PROGRESS_INTERVAL = 0.1
 """The seconds between checks while more nodes lag, since each would otherwise wake the watch."""
 
 _ARCHITECTURES_SINCE = versions.FIELDS_SINCE[ServiceSpec, "architectures"]
+_PINS_SINCE = versions.FIELDS_SINCE[PutService, "keeps_revision"]
 
 AutoscaleStatusOf = Callable[[str], AutoscaleStatus | None]
 """A function that returns the latest evaluation of a service, given its name."""
@@ -133,6 +135,9 @@ class ServicesApi:
             merged = pushed_specs.pin(state, merged, request.fields)
             pushed_specs.check(state, merged, dry_run=options.dry_run, foresee=foresee)
             found = {**inspected, **pushed_specs.inspections(state, merged, before)}
+            # The digest that the tasks already run is no reason to replace them.
+            pinned = merged.image if self._pins_running_image(state, merged) else ""
+            merged = replace(merged, image=before.image) if before and pinned else merged
             merged = image_metadata.resolve_all(merged, before, request.fields, found)
             merged = image_volume_specs.resolve(state, merged, found)
             merged, policy = services.split_override(before, merged, override)
@@ -144,6 +149,8 @@ class ServicesApi:
                 else (state, ())
             )
             after = file_references.resolve(merged, before, request.fields, seen)
+            keeps_revision = bool(pinned and before and same_template(before, after))
+            after = replace(after, image=pinned) if pinned else after
             service_checks.check(self._decryptor, seen, before, after)
             autoscale_specs.check_route(after, seen, routed)
             if policy is not None:
@@ -165,9 +172,12 @@ class ServicesApi:
                 # After a real change, the service's status has them.
                 *(rankings.named_warnings(state, after) if options.dry_run else ()),
             )
-            return self._put(seen, edit, options, warnings, policy)
+            return self._put(seen, edit, options, warnings, policy, keeps_revision=keeps_revision)
 
         return decide
+
+    def _pins_running_image(self, state: ClusterState, spec: ServiceSpec) -> bool:
+        return self._context.store.knows(_PINS_SINCE) and tags.pins_running_image(state, spec)
 
     async def _inspect_images(
         self, given: ServiceSpec, fields: Sequence[str], secrets: Mapping[str, bytes]
@@ -216,6 +226,8 @@ class ServicesApi:
         options: WriteOptions,
         warnings: tuple[str, ...],
         policy: UpdatePolicy | None,
+        *,
+        keeps_revision: bool = False,
     ) -> WriteIntent["ApplyResult"]:
         change = starts.change_command(
             state.services.get(edit.after.name),
@@ -224,6 +236,7 @@ class ServicesApi:
             new_id=options.caller.mark or self._context.new_id(),
             by=options.caller.name,
             now=self._context.now(),
+            keeps_revision=keeps_revision,
         )
         if isinstance(change, StartRollout):
             change = replace(change, policy=policy)

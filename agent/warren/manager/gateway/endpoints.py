@@ -203,6 +203,7 @@ EXCLUDED_METHODS: Mapping[str, str] = {
     "FillVolume": "it streams in both directions",
     "UploadBlob": "it streams in both directions",
     "PushImage": "it needs UploadBlob; `warren image push` calls both",
+    "ResolveImage": "it is a step of deploying Compose files, which only clients read",
     "ReadAudit": "/audit serves the same files in pages, newest first",
     "Backup": "it contains every secret unencrypted; `warren backup` encrypts it",
 }

@@ -45,30 +45,34 @@ class ImageInspector:
         """The recent results, keyed by image."""
 
     async def inspect(
-        self, image: str, auth: RegistryAuth | None, *, needed: bool
+        self, image: str, auth: RegistryAuth | None, *, needed: bool, patient: bool = False
     ) -> ImageInspection:
-        """Returns the image's metadata, or the reason why it is unavailable. Never raises."""
+        """Returns the image's metadata, or the reason why it is unavailable. Never raises.
+
+        With `patient`, a request that does not need the result still waits as long for it.
+        """
         registry, now = registry_of(image), self._now()
         self._failing = {name: until for name, until in self._failing.items() if until > now}
         self._cache = {name: each for name, each in self._cache.items() if each[0] > now}
         if registry in self._failing and not needed:
-            return ImageInspection(image=image, is_unanswered=True)
+            problem = f"registry {registry} has just failed to respond"
+            return ImageInspection(image=image, problem=problem, is_unanswered=True)
         if image in self._cache and not needed:
             _, cached_auth, known = self._cache[image]
             if cached_auth == auth:
                 return known
-        found = await self._query(image, auth, needed=needed)
+        timeout = REQUIRED_TIMEOUT if needed or patient else OPTIONAL_TIMEOUT
+        found = await self._query(image, auth, timeout, needed=needed)
         if found.findings is not None:
             self._cache[image] = now + CACHE_TTL, auth, found
         return found
 
     async def _query(
-        self, image: str, auth: RegistryAuth | None, *, needed: bool
+        self, image: str, auth: RegistryAuth | None, timeout: timedelta, *, needed: bool
     ) -> ImageInspection:
         found = ImageInspection(image=image, problem="no connected node can query a registry")
         for session in islice(self._sessions.image_inspectors(), NODES_MAX if needed else 1):
             try:
-                timeout = REQUIRED_TIMEOUT if needed else OPTIONAL_TIMEOUT
                 findings = await session.examine_image(image, auth, timeout)
             except WarrenError as error:
                 logger.info("%s could not inspect image %s: %s", session.node_name, image, error)

@@ -261,6 +261,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return volume_moves.forget_leftover(state, command)
         case c.PutImage():
             return images.put(state, command)
+        case c.PutImageTag():
+            return images.put_tag(state, command)
         case c.RemoveImage():
             return images.remove(state, command)
         case c.SetImageCopies():

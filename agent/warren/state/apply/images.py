@@ -1,10 +1,11 @@
-"""Applies the commands that change the records of pushed images.
+"""Applies the commands that change the records of pushed images and of tags.
 
 A name refers to one image. An image that something needs is never removed.
 """
 
 from collections.abc import Collection, Iterable
 
+from warren.model import image_tags
 from warren.model.pushed_images import SOURCE_HASHES_MAX, PushedImage
 from warren.model.records import replace
 from warren.state import commands as c
@@ -26,6 +27,7 @@ def put(state: ClusterState, command: c.PutImage) -> ClusterState:
             old,
             removing=False,
             pushed_at=new.pushed_at,
+            settings=new.settings or old.settings,
             names=tuple(sorted((*old.names, *new.names))),
             source_hashes=(*old.source_hashes, *new.source_hashes)[-SOURCE_HASHES_MAX:],
             holders=_union(old.holders, new.holders),
@@ -59,6 +61,14 @@ def set_copies(state: ClusterState, command: c.SetImageCopies) -> ClusterState:
     holders = _without(_union(image.holders, command.added), command.dropped)
     leftovers = _without(_union(image.leftovers, command.dropped), (*holders, *command.released))
     return _with_image(state, replace(image, holders=holders, leftovers=leftovers))
+
+
+def put_tag(state: ClusterState, command: c.PutImageTag) -> ClusterState:
+    """Records a tag, and drops the oldest record if there are too many."""
+    key, tags = image_tags.key(command.tag.stack, command.tag.image), state.image_tags
+    if key not in tags and len(tags) >= image_tags.TAGS_MAX:
+        tags = maps.without(tags, min((tag.resolved_at, name) for name, tag in tags.items())[1])
+    return replace(state, image_tags=maps.put(tags, key, command.tag))
 
 
 def require_present(state: ClusterState, command: c.Command) -> None:

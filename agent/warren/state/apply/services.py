@@ -3,7 +3,7 @@
 from ipaddress import IPv4Address, IPv4Network
 
 from warren.model.records import replace
-from warren.model.services import Service, same_template
+from warren.model.services import Service, same_template, template_of
 from warren.state import commands as c
 from warren.state import maps
 from warren.state.apply import autoscaling, imports, jobs, rollouts, routes, secrets, volumes
@@ -33,7 +33,13 @@ def put(state: ClusterState, command: c.PutService) -> ClusterState:
     else:
         expect_version(before, command.expected_version, f"service {name}")
         number = before.revision
-        if not same_template(before.spec, command.spec):
+        if command.keeps_revision:
+            pinned = template_of(command.spec)
+            revisions = (
+                replace(e, template=pinned) if e.number == number else e for e in before.revisions
+            )
+            before = replace(before, revisions=tuple(revisions))
+        elif not same_template(before.spec, command.spec):
             number = max(before.revision, before.last_revision) + 1
             if before.last_revision:
                 before = rollouts.superseded_by_put(before, command, number)

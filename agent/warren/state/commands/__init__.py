@@ -44,6 +44,7 @@ from warren.state.commands.custom_resources import (
 )
 from warren.state.commands.image_volumes import AttachImageVolumes as AttachImageVolumes
 from warren.state.commands.images import PutImage as PutImage
+from warren.state.commands.images import PutImageTag as PutImageTag
 from warren.state.commands.images import RemoveImage as RemoveImage
 from warren.state.commands.images import SetImageCopies as SetImageCopies
 from warren.state.commands.imports import PutImport as PutImport
@@ -285,5 +286,6 @@ Command = (
     | RemoveRanking
     | QueueRestart
     | AttachImageVolumes
+    | PutImageTag
     | Transaction
 )

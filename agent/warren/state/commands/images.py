@@ -1,7 +1,8 @@
-"""Defines the commands that change the records of pushed images."""
+"""Defines the commands that change the records of pushed images and of tags."""
 
 from dataclasses import dataclass
 
+from warren.model.image_tags import ImageTag
 from warren.model.pushed_images import PushedImage
 from warren.state.commands.versioning import since
 
@@ -53,6 +54,19 @@ class SetImageCopies:
     """The holders whose copies become leftovers."""
     released: tuple[str, ...] = ()
     """The nodes that have released their leftovers, or that no longer exist."""
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PutImageTag:
+    """Records what a tag stands for in a stack. Proposed by the API."""
+
+    tag: ImageTag
+
+    @property
+    def reference(self) -> str:
+        """Returns the name with the digest and the stack, for the audit trail."""
+        return f"{self.tag.image}@{self.tag.digest}".removesuffix("@") + f" for {self.tag.stack}"
 
 
 def _reference(names: tuple[str, ...], digest: str) -> str:

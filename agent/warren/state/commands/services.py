@@ -4,8 +4,10 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from warren.model.services import ServiceSpec
+from warren.state.commands.versioning import since
 
 
+@since(1, keeps_revision=7)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PutService:
     """Creates a service (if `expected_version` is 0) or updates it. Proposed by the API."""
@@ -13,6 +15,8 @@ class PutService:
     spec: ServiceSpec
     expected_version: int
     now: datetime
+    keeps_revision: bool = False
+    """True if the template only gains the digest that the tasks already run, so they stay."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

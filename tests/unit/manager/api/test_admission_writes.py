@@ -52,7 +52,7 @@ EXEMPT = {
     ),
     "it acts on what was admitted, or changes no spec": (
         *("PromoteRollout", "ResumeRollout", "Rebalance"),
-        *("RestartService", "HoldVolume", "ResumeVolume"),
+        *("RestartService", "HoldVolume", "ResumeVolume", "ResolveImage"),
         *("SetCustomResourceStatus", "FinishCustomResourceDeletion", "OrderCertificates"),
         *("Exec", "ExecStream", "ExecAsUser", "ExecStreamAsUser", "Copy"),
     ),

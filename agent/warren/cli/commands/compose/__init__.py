@@ -9,12 +9,13 @@ module in `_COMMANDS` registers its own commands. They share these modules:
 
 import argparse
 
-from warren.cli.commands.compose import build, config, down, logs, ps, selection, up
+from warren.cli.commands.compose import build, config, down, logs, ps, pull, selection, up
 from warren.cli.common import Subparsers
 
 _COMMANDS = (
     config,
     up,
+    pull,
     build,
     down,
     ps,

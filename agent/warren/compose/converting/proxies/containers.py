@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from warren.compose.converting import image_defaults
 from warren.compose.converting.files import PathReader
 from warren.compose.converting.proxies import settings
 from warren.compose.converting.proxies.routers import LOOPBACK, LOOPBACK_NOTE, Router, Unconvertible
@@ -39,7 +40,7 @@ _IMAGE_PORTS = {
     "tomcat": 8080,
     "uptime-kuma": 3001,
 }
-"""The HTTP ports of common images. A proxy asks Docker, but the converter has no image."""
+"""The HTTP ports of common images. They help if the image is unknown or exposes several."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,11 +118,15 @@ class Container:
         return bool(re.search("socket-?proxy|^docker-?proxy", self.image)) and self.mounts_socket
 
     def guess_port(self, router: Router, key: str) -> None:
-        """Sets the port of a router for which the file names none, and adds a note."""
+        """Sets the port of a router for which the file names none. A guess gets a note."""
         check = " ".join(map(str, (self.compose.get("healthcheck") or {}).get("test") or ()))
         checked = re.search(r"(?:localhost|127\.0\.0\.1):([0-9]+)", check)
         named = checked[1] if checked else self.environment.get("PORT", "")
-        router.port = int(named) if named.isdecimal() else _IMAGE_PORTS.get(self.image, 80)
+        exposed = image_defaults.exposed_ports(self.project, self.key)
+        usual = image_defaults.web_port(exposed, _IMAGE_PORTS.get(self.image, 80))
+        router.port = int(named) if named.isdecimal() else usual
+        if exposed == [router.port] or image_defaults.is_pending(self.project, self.key):
+            return
         router.notes.append(
             f"names no port, so port {router.port} is assumed: set {key} if the image uses another"
         )
