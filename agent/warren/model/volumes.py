@@ -128,6 +128,10 @@ class VolumeHold:
     since: datetime
     until: datetime | None = None
     """The time at which the leader ends the hold. It is extended while a node copies the volume."""
+    group: str = ""
+    """The stack whose volumes are held together. Copying any of them extends all their holds."""
+    restoring: bool = False
+    """True while a restore replaces the group's volumes. Such a hold has no deadline."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -70,14 +70,29 @@ class VolumeCalls(RpcCalls):
         return self._rpc_changed("CancelVolumeMove", name=name, dry_run=dry_run)
 
     def hold_volume(
-        self, name: str, *, timeout: timedelta = timedelta(), dry_run: bool = False
+        self,
+        name: str,
+        *,
+        timeout: timedelta = timedelta(),
+        group: str = "",
+        restoring: bool = False,
+        dry_run: bool = False,
     ) -> tuple[str, ...]:
         """Stops the tasks that mount a volume, and keeps their replacements pending.
 
         The hold lasts until `resume_volume`. With a `timeout`, it also ends after that time, unless
-        a node is backing up or restoring the volume. Returns warnings about discarded data.
+        a node is backing up or restoring a volume of its `group`. A hold for `restoring` several
+        volumes has no timeout. Returns warnings about discarded data.
         """
-        return tuple(self._send("HoldVolume", name=name, timeout=timeout, dry_run=dry_run).warnings)
+        response = self._send(
+            "HoldVolume",
+            name=name,
+            timeout=timeout,
+            group=group,
+            restoring=restoring,
+            dry_run=dry_run,
+        )
+        return tuple(response.warnings)
 
     def resume_volume(self, name: str, *, dry_run: bool = False) -> bool:
         """Ends the hold of a volume. Returns False if it has none."""

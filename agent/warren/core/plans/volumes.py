@@ -11,9 +11,19 @@ from warren.core.volumes import volume_drivers
 from warren.model import manifest, nfs
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.model.nodes import NodeState
+from warren.model.provenance import OWNER_MAX
 from warren.model.services import MountSpec, TaskTemplate
 from warren.model.views import VolumeView
-from warren.model.volumes import HOLD_LABEL, LOCAL, NFS, Volume, VolumeCopy, VolumeSpec, VolumeUsage
+from warren.model.volumes import (
+    HOLD_LABEL,
+    LOCAL,
+    NFS,
+    Volume,
+    VolumeCopy,
+    VolumeHold,
+    VolumeSpec,
+    VolumeUsage,
+)
 from warren.state import mounts
 from warren.state.apply import volumes as apply_volumes
 from warren.state.cluster import ClusterState
@@ -141,6 +151,16 @@ def check_hold(state: ClusterState, name: str, timeout: timedelta) -> Volume:
         raise FailedPrecondition(f"volume {name} is being removed")
     _check_not_moving(volume)
     return volume
+
+
+def merge_hold(stored: VolumeHold | None, wanted: VolumeHold) -> VolumeHold:
+    """Returns the hold that a request results in. None weakens that of an unfinished restore."""
+    if len(wanted.group) > OWNER_MAX or not wanted.group.isprintable():
+        raise InvalidInput(f"must be one line of at most {OWNER_MAX} characters", path="group")
+    if stored is not None and stored.restoring:
+        return stored
+    since = stored.since if stored is not None else wanted.since
+    return replace(wanted, since=since, until=None if wanted.restoring else wanted.until)
 
 
 def check_release(state: ClusterState, name: str, node: str, copy: str = "") -> Volume:

@@ -44,11 +44,13 @@ def expire(
     """
     commands: list[Command] = []
     wake_ups = []
+    copied = {name for each in reports.values() for name in each.transferring}
+    groups = {v.hold.group for v in _unavailable(state) if v.hold and v.spec.name in copied} - {""}
     for volume in _unavailable(state):
         name, hold = volume.spec.name, volume.hold
         if hold is None or hold.until is None:
             continue
-        is_copied = any(name in each.transferring for each in reports.values())
+        is_copied = name in copied or hold.group in groups
         due = hold.until - _RENEW_BEFORE if is_copied else hold.until
         if due > now:
             wake_ups.append(due)

@@ -160,8 +160,13 @@ class VolumesApi(KindApi):
             state: ClusterState, _: WriteOptions
         ) -> WriteIntent[warren_pb2.HoldVolumeResponse]:
             stored = volumes.check_hold(state, request.name, timeout)
-            since = stored.hold.since if stored.hold is not None else now
-            hold = VolumeHold(since=since, until=now + timeout if timeout else None)
+            wanted = VolumeHold(
+                since=now,
+                until=now + timeout if timeout else None,
+                group=request.group,
+                restoring=request.restoring,
+            )
+            hold = volumes.merge_hold(stored.hold, wanted)
             return WriteIntent(
                 command=HoldVolume(name=request.name, hold=hold) if hold != stored.hold else None,
                 version=stored.version,

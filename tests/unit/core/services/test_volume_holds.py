@@ -36,3 +36,23 @@ def test_a_late_renewal_does_not_hold_a_resumed_volume_again() -> None:
     resumed, _ = apply(HELD, ResumeVolume(name="data"))
 
     assert apply(resumed, renewal)[0].volumes["data"].hold is None
+
+
+def test_the_holds_of_a_group_are_renewed_while_one_of_its_volumes_is_copied() -> None:
+    groups = {"data": "shop", "uploads": "shop", "wiki": "wiki", "single": ""}
+    volumes = [
+        replace(a_volume(name, node="w1"), hold=replace(HOLD, group=group))
+        for name, group in groups.items()
+    ]
+
+    decision = volume_holds.expire(
+        a_state(nodes=[a_node("w1")], volumes=volumes), COPYING, (), at(600)
+    )
+
+    renewed = replace(HOLD, group="shop", until=at(900))
+    assert set(decision.commands) == {
+        HoldVolume(name="data", hold=renewed, renews=True),
+        HoldVolume(name="uploads", hold=renewed, renews=True),
+        ResumeVolume(name="wiki", expired=replace(HOLD, group="wiki")),
+        ResumeVolume(name="single", expired=HOLD),
+    }
