@@ -14,5 +14,6 @@ def test_it_depends_on_what_the_client_and_the_collection_need() -> None:
         for name in ("pyproject.toml", "agent/pyproject.toml")
     )
     ansible = yaml.safe_load((ROOT / "meta/runtime.yml").read_text())["requires_ansible"]
+    more = {f"ansible-core{ansible}", "ansible-runner>=2.4,<3", "pip", "cryptography<51"}
 
-    assert own == {*agent, f"ansible-core{ansible}", "ansible-runner>=2.4,<3", "pip"}
+    assert own == agent | more
