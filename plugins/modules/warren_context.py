@@ -57,6 +57,13 @@ options:
     description: Whether to make this the current context.
     type: bool
     default: true
+  keep_current:
+    description:
+      - Whether O(use) leaves another current context in place, unless this context is new or gets
+        another CA.
+    type: bool
+    default: false
+    version_added: 0.4.0
 extends_documentation_fragment:
   - warren.core.attributes
 attributes:
@@ -175,6 +182,7 @@ def main() -> None:
             "cluster": {"type": "str"},
             "ca_digest": {"type": "str"},
             "use": {"type": "bool", "default": True},
+            "keep_current": {"type": "bool", "default": False},
         },
         required_by={"certificate": ["ca_certificate", "endpoints"]},
         supports_check_mode=True,
@@ -212,7 +220,9 @@ def present(module: AnsibleModule) -> dict[str, Any]:
     before = _existing(name)
     after = _new_context(params) if params["certificate"] else _with_endpoints(before, params)
     was_current = contexts.current() == name
-    use = params["use"] and not was_current
+    is_new = before is None or before.ca_cert != after.ca_cert
+    keeps_other = params["keep_current"] and not is_new and contexts.current() in contexts.names()
+    use = params["use"] and not was_current and not keeps_other
     if not module.check_mode:
         if after != before:
             contexts.save(name, after)

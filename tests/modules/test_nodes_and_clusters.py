@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from warren.bootstrap import node_files
+from warren.client import contexts
 from warren.model.nodes import NodeRole
 from warren.pki import certificates
 from warren.testing.builders import a_spec
@@ -240,6 +241,34 @@ def test_a_context_is_requested_signed_and_kept(
     assert "PRIVATE KEY" in file.read_text()
     assert "PRIVATE KEY" not in played.output + json.dumps(played.results)
     assert (tmp_path / "config" / "current-context").read_text() == "demo\n"
+
+
+@pytest.mark.parametrize(("before", "after"), [("other", "other"), ("", "demo"), ("gone", "demo")])
+def test_the_role_selects_only_a_new_context_or_one_that_is_needed(
+    play: Play, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, before: str, after: str
+) -> None:
+    monkeypatch.setenv("WARREN_CONFIG_DIR", str(tmp_path / "config"))
+    role = Path(__file__).parents[2] / "roles" / "cluster" / "tasks"
+    texts = "".join((role / name).read_text() for name in ("access.yml", "ready.yml"))
+    assert texts.count("keep_current: true") == texts.count("endpoints: ") == 3
+
+    def install(name: str) -> None:
+        fields = ("certificate", "ca_certificate", "endpoints")
+        signed = {key: f"{{{{ result_1.operator.{key} }}}}" for key in fields}
+        play(
+            task("warren_context", {"name": name, "state": "requested"}),
+            task("warren_cluster", {"operator_csr": "{{ result_0.csr }}"}),
+            task("warren_context", {"name": name, "keep_current": True, **signed}),
+        )
+        assert contexts.current() == name
+
+    install("demo")
+    install("other")
+    (contexts.directory() / "current-context").write_text(before)
+
+    (again,) = play(task("warren_context", {"name": "demo", "keep_current": True})).results
+
+    assert (contexts.current(), again["changed"]) == (after, before != after)
 
 
 def test_a_certificate_for_another_key_is_refused(play: Play) -> None:

@@ -49,6 +49,7 @@
   warren.core.warren_context:
     name: "{{ warren_cluster_name }}"
     cluster: "{{ warren_cluster_name }}"
+    keep_current: true
     certificate: "{{ __cluster_operator.certificate }}"
     ca_certificate: "{{ __cluster_operator.ca_certificate }}"
     endpoints: "{{ __cluster_operator.endpoints }}"
@@ -68,6 +69,7 @@
 - name: Store the managers' current endpoints in the control node's context
   warren.core.warren_context:
     name: "{{ warren_cluster_name }}"
+    keep_current: true
     endpoints: >-
       {{ __cluster_seen.cluster.managers | map(attribute='public_address') | select('defined') | unique
          | map('regex_replace', '$', ':' ~ warren_cluster_api_port) }}

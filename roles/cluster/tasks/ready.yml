@@ -52,6 +52,7 @@
     - name: Store the endpoints of all managers in the context
       warren.core.warren_context:
         name: "{{ warren_cluster_name }}"
+        keep_current: true
         endpoints: >-
           {{ __cluster_now.cluster.managers | map(attribute='public_address') | unique
              | map('regex_replace', '$', ':' ~ warren_cluster_api_port) }}
