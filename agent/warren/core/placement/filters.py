@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import Protocol as TypingProtocol
 from typing import TypeVar
 
+from warren.core.base import names
 from warren.core.placement import (
     affinity_filters,
     architectures,
@@ -373,11 +374,14 @@ def explain(filters: Sequence[Filter], nodes: Sequence[NodeInfo]) -> str:
     if not nodes:
         return "there are no nodes"
     for each in filters:
-        if isinstance(each, ranking_filters.AwaitsRanking | volume_filters.Unavailable):
+        if isinstance(
+            each,
+            ranking_filters.AwaitsRanking | volume_filters.Unavailable | volume_filters.NotMoving,
+        ):
             return each.reason
     tied = next((each for each in filters if isinstance(each, volume_filters.OnVolumeNode)), None)
     if tied is not None:
-        return volume_filters.explain_volume_node(tied, _bound_node_reasons(filters, tied, nodes))
+        return _explain_bound_node(filters, tied, nodes)
     filters = [_detailed(filters, position, nodes) for position in range(len(filters))]
     rejecting = (_first_rejecting(filters, usage) for usage in nodes)
     rejections = Counter(index for index in rejecting if index is not None)
@@ -409,19 +413,26 @@ def _detailed(filters: Sequence[Filter], position: int, nodes: Sequence[NodeInfo
     return found.among(nodes) if isinstance(found, _DETAILED_FILTERS) else found
 
 
-def _bound_node_reasons(
+def _explain_bound_node(
     filters: Sequence[Filter], tied: volume_filters.OnVolumeNode, nodes: Sequence[NodeInfo]
-) -> str | None:
-    """Returns why the volume's node fails the filters, or None if it is not in `nodes`."""
+) -> str:
+    """Explains what is wrong with the volume's node, or else which writer the task waits for."""
     found = next((usage for usage in nodes if tied.passes(usage)), None)
-    return _reasons(filters, found) if found is not None else None
+    if found is None:
+        return volume_filters.explain_volume_node(tied, None)
+    writers = [each for each in filters if isinstance(each, volume_filters.HasNoWriter)]
+    if reasons := _reasons([each for each in filters if each not in writers], found):
+        return volume_filters.explain_volume_node(tied, reasons)
+    if busy := next((each.volume for each in writers if not each.passes(found)), ""):
+        return f"waiting for the task that writes to volume {busy} to stop"
+    return "will be placed shortly"
 
 
 def _reasons(filters: Sequence[Filter], usage: NodeInfo) -> str:
     failed = device_filters.for_one_node([f for f in filters if not f.passes(usage)], usage)
     own = (f.among([usage]) if isinstance(f, ranking_filters.NotExcluded) else f for f in failed)
     parts = (each.explain(1, 2) for each in own)
-    return ", ".join(part.removeprefix("1 ") for part in parts)
+    return names.format_list([part.removeprefix("1 ") for part in parts])
 
 
 def _first_rejecting(filters: Sequence[Filter], usage: NodeInfo) -> int | None:

@@ -85,7 +85,7 @@ class HasNoWriter:
         return not usage.writers.get(self.volume)
 
     def explain(self, count: int, total: int) -> str:
-        part = f"must wait for the writer of volume {self.volume} to stop"
+        part = f"cannot use volume {self.volume} while another task writes to it"
         return format_rejections(
             count, total, f"another task is writing to volume {self.volume}", (part, part)
         )
@@ -102,9 +102,12 @@ class NotMoving:
         return False
 
     def explain(self, count: int, total: int) -> str:
-        part = f"must finish moving volume {self.volume} to {self.target}"
-        whole = f"volume {self.volume} is being moved to {self.target}"
-        return format_rejections(count, total, whole, (part, part))
+        part = f"cannot use volume {self.volume} while it moves to {self.target}"
+        return format_rejections(count, total, self.reason, (part, part))
+
+    @property
+    def reason(self) -> str:
+        return f"volume {self.volume} is being moved to {self.target}"
 
 
 @dataclass(frozen=True, slots=True)

@@ -231,7 +231,7 @@ class TestPlaces:
 
         assert isinstance(command, c.SetTaskStatus)
         assert command.status.message == (
-            "w1 has port 80/tcp in use, has less than 8 GiB of memory free"
+            "w1 has port 80/tcp in use and has less than 8 GiB of memory free"
         )
 
     def test_it_is_placed_once_there_is_room(self) -> None:

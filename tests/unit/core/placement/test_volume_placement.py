@@ -78,9 +78,16 @@ def test_a_task_waits_for_the_previous_writer_to_stop() -> None:
     state = a_world(stopping, a_pg_task(id="pg-1-new"))
 
     assert places(state) == {}
-    assert reason(state) == (
-        "volume data is on n2, which must wait for the writer of volume data to stop"
-    )
+    assert reason(state) == "waiting for the task that writes to volume data to stop"
+
+
+def test_a_problem_of_the_node_is_reported_instead_of_the_previous_writer() -> None:
+    stopping = a_pg_task(node="n2", id="pg-1-old", desired=DesiredState.STOPPED)
+    nodes = (a_node("n1"), a_node("n2", availability=Availability.DRAIN))
+
+    state = a_world(stopping, a_pg_task(id="pg-1-new"), nodes=nodes)
+
+    assert reason(state) == "volume data is on n2, which is draining"
 
 
 def test_a_volume_on_a_down_node_is_reported_with_a_fix() -> None:

@@ -116,7 +116,7 @@ def test_the_task_runs_during_the_copy_and_is_replaced_on_the_target() -> None:
     assert seen == [
         "volume data is moving from w1 to w2: starting to copy",
         "volume data is moving from w1 to w2: copying the last changes and comparing checksums",
-        "db.1 is pending: volume data is on w1, which must finish moving volume data to w2",
+        "db.1 is pending: volume data is being moved to w2",
         "volume data was moved from w1 to w2 (0 B copied, checksum abc)",
     ]
     volume = cluster.state.volumes["data"]
