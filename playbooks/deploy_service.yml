@@ -20,6 +20,7 @@
 #                        its socket (default: false)
 #   deploy_src           manifest file or directory, or a list of them; see docs/deploy/declarations.md
 #   deploy_owner         owner of the declaration (default: none)
+#   deploy_take_over     transfer resources that have another owner to this one (default: false)
 #   deploy_prune         remove the resources of deploy_owner that are no longer declared (default: false)
 #   deploy_prune_keys    reset the keys that deploy_owner declared earlier and now omits (default: false)
 #   deploy_forget_keys   keep the values of such keys, and stop reporting them (default: false)
@@ -49,7 +50,7 @@
     deploy_answers: >-
       {{ lookup('warren.core.answers', service={}, services=[], routes=[], imports=[], compose=[],
                 admission_policies=[], custom_resource_definitions=[], custom_resources=[],
-                deploy_src=[], without_docker_socket=false,
+                deploy_src=[], without_docker_socket=false, deploy_take_over=false,
                 deploy_prune=false, deploy_prune_keys=false, deploy_forget_keys=false,
                 deploy_build_force=false, deploy_build_pull=false,
                 deploy_update={}, deploy_wait=true, deploy_wait_timeout=300) }}
@@ -85,6 +86,7 @@
         compose: "{{ deploy_answers.compose }}"
         without_docker_socket: "{{ deploy_answers.without_docker_socket }}"
         owner: "{{ deploy_owner | default(omit, true) }}"
+        take_over: "{{ deploy_answers.deploy_take_over }}"
         prune: "{{ deploy_answers.deploy_prune or deploy_answers.compose | length > 0 }}"
         prune_keys: "{{ deploy_answers.deploy_prune_keys }}"
         forget_keys: "{{ deploy_answers.deploy_forget_keys }}"

@@ -92,9 +92,7 @@ def test_prune_removes_what_its_owner_declares_no_longer(
         task("warren_apply", {"owner": "shop", "prune": True, "allow_empty": True}),
     ).results
 
-    stays = (
-        "volume data is kept because it holds data: set prune_volumes to remove it with its data"
-    )
+    stays = "it holds data; set prune_volumes to remove it with its data"
     assert planned["pruned"] == pruned["pruned"] == [
         {"object": "service shop", "removed": True, "stays": ""},
         {"object": "route www", "removed": True, "stays": ""},

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from warren.cli.output import terminal
 from warren.cli.parser import Parser
 from warren.model.errors import InvalidInput
+from warren.model.image_names import with_short_digests
 from warren.model.units import parse_duration
 
 if TYPE_CHECKING:
@@ -93,7 +94,7 @@ def add_plan_options(parser: argparse.ArgumentParser) -> None:
 
 def plan_lines(result: str, plan: Sequence[str]) -> list[str]:
     """Returns the result of a dry run, followed by the indented lines of its plan."""
-    return [result, *(f"  {line}" for line in plan)]
+    return [result, *(f"  {with_short_digests(line)}" for line in plan)]
 
 
 def dry_run_mark(options: Options) -> str:
@@ -183,9 +184,10 @@ def print_table(headers: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
     """Prints a table whose columns are as wide as their widest cell and two spaces apart.
 
     An empty cell is printed as `-`, so that scripts can split rows on whitespace. Control
-    characters in a cell are escaped.
+    characters in a cell are escaped, and the digests of images are shortened.
     """
-    lines = [headers, *([terminal.one_line(cell) or "-" for cell in row] for row in rows)]
+    short = (map(with_short_digests, row) for row in rows)
+    lines = [headers, *([terminal.one_line(cell) or "-" for cell in row] for row in short)]
     widths = [max(len(line[column]) for line in lines) for column in range(len(headers))]
     for line in lines:
         cells = (cell.ljust(width) for cell, width in zip(line, widths, strict=True))

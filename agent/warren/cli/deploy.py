@@ -11,6 +11,7 @@ from warren.cli.output.progress import ProgressLine
 from warren.model import builds, manifest, redaction
 from warren.model.admission import ADMISSION_PREFIX
 from warren.model.errors import InvalidInput, WarrenError
+from warren.model.image_names import with_short_digests
 from warren.model.kinds import Kind
 from warren.model.route_views import RouteApplied
 from warren.model.services import HIDDEN, ServiceSpec
@@ -222,7 +223,7 @@ def plan_lines(response: ServiceApplied, *, show_values: bool = False) -> list[s
     else:
         title = f"service {name}: will be changed (resulting revision: {response.revision})"
     changes = _change_lines(response.changes, show_values=show_values)
-    return [title, *changes, *(f"  {line}" for line in response.plan)]
+    return [title, *changes, *(f"  {with_short_digests(line)}" for line in response.plan)]
 
 
 def _change_lines(changes: Sequence[Change], *, show_values: bool) -> list[str]:
@@ -239,6 +240,9 @@ def change_text(change: Change, *, show_values: bool = False) -> str:
         verb = "added" if not change.before else "changed" if change.after else "removed"
         return f"{HIDDEN} ({verb})"
     before, after = terminal.one_line(change.before), terminal.one_line(change.after)
+    short = with_short_digests(before), with_short_digests(after)
+    if short[0] != short[1] or before == after:
+        before, after = short
     if change.before == change.after:
         return f"{after} (changed)"
     return f"{before} -> {after}" if before else after

@@ -135,7 +135,9 @@ def _run(words: list[str]) -> int:
         code: int = options.run(options)
         sys.stdout.flush()
     except WarrenError as error:
-        print(f"warren: {error}", file=sys.stderr)
+        from warren.cli.output import hints
+
+        print(f"warren: {hints.for_command(str(error), options)}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
         return 130

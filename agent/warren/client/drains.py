@@ -11,10 +11,12 @@ from datetime import timedelta
 from warren.client.answers import NodeApplied
 from warren.client.client import Client
 from warren.model.errors import DeadlineExceeded, Unavailable, WaitFailed
+from warren.model.image_names import with_short_digests
 from warren.model.leases import LeaseClaim
 from warren.model.nodes import Availability, NodeSpec, NodeState
 from warren.model.units import format_duration
 from warren.model.views import Departure, NodeView
+from warren.model.volume_moves import milestone
 
 _POLL_INTERVAL = 0.3
 """The polling interval, in seconds."""
@@ -65,6 +67,7 @@ def warnings(applied: NodeApplied) -> tuple[str, ...]:
     pinned = (
         f"{each.service} will be missing {each.tasks} task{'s' if each.tasks > 1 else ''} while "
         f"{applied.after.name} is drained: {each.reason}"
+        + ("; set move_volumes to move it too" if each.reason.startswith("volume ") else "")
         for each in applied.pinned
     )
     return *pinned, *applied.warnings
@@ -82,13 +85,13 @@ def wait_drained(
     """Waits until a draining node has no tasks left, including tasks that are stopping.
 
     Raises WaitFailed after `timeout`, listing what blocks the drain; the node stays drained.
-    `on_progress` receives the same description whenever it changes.
+    `on_progress` receives each entry of that list when it is new or has changed.
 
     A node that goes down has no tasks either, because they count as lost. The wait then fails at
     once with `require_up`, or if the node still has volumes to move.
     """
     started = renewed = time.monotonic()
-    reason = reported = ""
+    reason, reported = "", set[str]()
     was_up = False
     while True:
         try:
@@ -106,9 +109,11 @@ def wait_drained(
             reason = describe_remaining_tasks(view)
             if not reason:
                 return view
-            if on_progress is not None and reason != reported:
-                reported = reason
-                on_progress(reason)
+            entries = {milestone(each): each for each in _remaining(view)}
+            for key, entry in entries.items():
+                if on_progress is not None and key not in reported:
+                    on_progress(entry)
+            reported = set(entries)
         if time.monotonic() > started + timeout.total_seconds():
             raise WaitFailed(f"{name}: not drained after {format_duration(timeout)}: {reason}")
         time.sleep(_POLL_INTERVAL)
@@ -126,9 +131,13 @@ def describe_remaining_tasks(view: NodeView) -> str:
     """Describes the remaining tasks, such as `web has 2 tasks (…)`. Returns "" if there are
     none.
     """
+    return "; ".join(_remaining(view))
+
+
+def _remaining(view: NodeView) -> list[str]:
     if view.departures:
-        return "; ".join(map(_describe, view.departures))
-    return f"{view.tasks} tasks" if view.tasks else ""  # Older managers report only a count.
+        return [with_short_digests(_describe(each)) for each in view.departures]
+    return [f"{view.tasks} tasks"] if view.tasks else []  # Older managers report only a count.
 
 
 def _describe(departure: Departure) -> str:

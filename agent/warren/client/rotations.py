@@ -11,7 +11,7 @@ from datetime import timedelta
 from warren.client import renewal
 from warren.client.client import Client
 from warren.model import cluster_warnings
-from warren.model.certificates import CertificateState
+from warren.model.certificates import CertificateState, summarize_names
 from warren.model.clusters import CaPhase
 from warren.model.errors import (
     DeadlineExceeded,
@@ -208,7 +208,7 @@ def _wait_peers_renewed(client: Client) -> None:
 
 
 def _ca_rotation_status(rotation: CaRotationView) -> str:
-    nodes = ", ".join(rotation.nodes_left) or "none"
+    nodes = summarize_names(rotation.nodes_left) or "none"
     match rotation.phase:
         case CaPhase.TRUST:
             return f"nodes that do not trust the new CA yet: {nodes}"

@@ -17,6 +17,7 @@ _HOST = r"[a-zA-Z0-9](?:[a-zA-Z0-9.-]*[a-zA-Z0-9])?(?::[0-9]+)?"
 _COMPONENT = r"[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*"
 _VERSION = r":\w[\w.-]{0,127}|@[A-Za-z][\w+.-]*:[0-9a-fA-F]{32,}"
 _FULL = re.compile(f"{_HOST}(?:/{_COMPONENT})+(?:{_VERSION})", re.ASCII)
+_DIGEST = re.compile(r"@sha256:([0-9a-f]{12})[0-9a-f]{52}\b")
 
 
 def full_name(name: str) -> str:
@@ -38,6 +39,11 @@ def repository_of(name: str) -> str:
 def is_name(text: str) -> bool:
     """Returns True if `text` is a valid image reference."""
     return _FULL.fullmatch(full_name(text)) is not None
+
+
+def with_short_digests(text: str) -> str:
+    """Shortens every image reference in a text for display, such as `web:1@9f2c41d07be3`."""
+    return _DIGEST.sub(r"@\1", text)
 
 
 def _parts(name: str) -> tuple[str, str, str]:

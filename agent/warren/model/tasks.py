@@ -194,6 +194,11 @@ class Task:
         return self.template.restart.condition is not RestartCondition.ANY
 
     @property
+    def health(self) -> Health:
+        """The health to show. A lost task's status keeps the last result that its node sent."""
+        return Health.NONE if self.status.state.terminal else self.status.health
+
+    @property
     def ready(self) -> bool:
         """True if the task is running and passes its health check, if any, so it may receive
         traffic.

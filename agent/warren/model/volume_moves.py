@@ -6,6 +6,7 @@ Every phase before DONE can also end in FAILED or CANCELED. The volume changes i
 the log entry that sets DONE, so the old copy stays in use after any other outcome.
 """
 
+import re
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum
@@ -100,6 +101,11 @@ class VolumeMove:
             case MovePhase.CANCELED:
                 return f"stays on {self.source}: its move to {self.target} was canceled"
         return f"is moving from {self.source} to {self.target}: {step}"
+
+
+def milestone(text: str) -> str:
+    """Returns a key that is equal for texts with a move's summary until 10 % more is copied."""
+    return re.sub(r"(copied \d*)\d %", r"\1", text)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -4,6 +4,7 @@ from datetime import datetime
 from typing import Any
 
 from warren.model import units
+from warren.model.certificates import summarize_names
 from warren.model.identity_ca import IdentityCaPhase, IdentityCaView, IdentityView
 from warren.model.units import format_duration
 
@@ -45,7 +46,7 @@ def report(view: IdentityView) -> dict[str, Any]:
 
 def rotation_status(view: IdentityCaView) -> str:
     """Returns what a rotation is waiting for, or "" if none is in progress."""
-    nodes = ", ".join(view.nodes_left)
+    nodes = summarize_names(view.nodes_left)
     match view.phase:
         case IdentityCaPhase.STABLE:
             return ""

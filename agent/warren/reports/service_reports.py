@@ -119,7 +119,7 @@ def task(value: Task, node: str) -> dict[str, Any]:
         "failures": status.failures,
         "last_log": status.last_log,
         "address": status.address,
-        "health": status.health.value,
+        "health": value.health.value,
         "health_output": status.health_output,
         "image_digest": status.image_digest,
         **({"proxy": True} if value.template.proxy is not None else {}),

@@ -18,7 +18,11 @@ from ansible_collections.warren.core.plugins.module_utils.api import (
 )
 from ansible_collections.warren.core.plugins.module_utils.api.diffs import changed_lines
 from ansible_collections.warren.core.plugins.module_utils.api.secrets import config_diff
-from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail
+from ansible_collections.warren.core.plugins.module_utils.api.warren import (
+    WarrenModule,
+    fail,
+    with_alternatives,
+)
 
 try:
     from warren.client import declaration_files, rollouts
@@ -165,7 +169,7 @@ def results_of(
             *(_object_line(module, each) for each in others),
             *(line for each in applied.admission_policies for line in each.plan),
             *(_pruned_line(module, each) for each in pruned),
-            *undeclared,
+            *map(with_alternatives, undeclared),
         ],
         "diff": [
             *(result.pop("diff") for result in (*found, *route_results, *imported)),
@@ -186,7 +190,7 @@ def _pruned_line(module: WarrenModule, each: PrunedObject) -> str:
     verb = "would be removed" if module.check_mode else done
     if each.removing:
         verb = ends.deletion_start(dry_run=module.check_mode)
-    outcome = f"kept: {each.stays}" if each.stays else verb
+    outcome = f"kept: {with_alternatives(each.stays)}" if each.stays else verb
     return "; ".join((f"{each.key}: not declared, {outcome}", *each.plan))
 
 

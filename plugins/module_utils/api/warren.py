@@ -27,6 +27,13 @@ try:
 except ImportError as error:
     imports.failed(error)
 
+_ALTERNATIVES = {
+    "move_volumes": "in Warren's playbooks, set maintain_move_volumes",
+    "prune_keys": "in deploy-service.yml, set deploy_prune_keys or deploy_forget_keys",
+    "prune_volumes": "without that option, use warren volume rm",
+    "take_over": "in deploy-service.yml, set deploy_take_over",
+}
+
 ERRORS = "warren.model.errors"
 """The module whose error class names are reported to users. Subclasses report their base's name."""
 _COLOR = re.compile(r"\x1b\[[0-9;:]{0,40}m")
@@ -78,11 +85,11 @@ class WarrenModule(AnsibleModule):
         result = {key: self.redacted(value) for key, value in result.items()}
         if any(getattr(each, "has_changed", False) for each in self._clients):
             result["changed"] = True
-        super().fail_json(sanitize(msg), **result)
+        super().fail_json(sanitize(with_alternatives(msg)), **result)
 
     def warn(self, warning: str, **more: Any) -> None:
         """Emits a warning that is sanitized as in `fail_json`."""
-        super().warn(sanitize(warning), **more)
+        super().warn(sanitize(with_alternatives(warning)), **more)
 
     def redacted(self, data: Any) -> Any:
         """Returns an object or a list of changes as a person may see it, given `show_values`."""
@@ -181,6 +188,12 @@ def fail(module: AnsibleModule, error: WarrenError, **result: Any) -> None:
     kind = next(base.__name__ for base in type(error).__mro__ if base.__module__ == ERRORS)
     result = escape_keys(result, module.warn)
     module.fail_json(msg=str(error), error=kind, path=path, duration=elapsed(), **result)
+
+
+def with_alternatives(text: str) -> str:
+    """Adds to a hint such as `set take_over` what to do in a playbook that hides the option."""
+    found = (way for option, way in _ALTERNATIVES.items() if f"set {option} " in text)
+    return text + "".join(f" ({way})" for way in found)
 
 
 def elapsed() -> float:

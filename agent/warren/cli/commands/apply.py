@@ -159,13 +159,14 @@ def _print_ownership_changes(
     applied: "DeclarationApplied", pruned: "tuple[PrunedObject, ...]", options: Options
 ) -> None:
     """Prints the objects that change owner and the objects that are pruned."""
+    from warren.cli.output import hints
     from warren.client import declarations
 
     for what, before in declarations.adopted(applied, options.owner).items():
         print(f"{what}: owner {before or '(none)'} -> {options.owner}")
     for each in pruned:
         line = declarations.pruned_line(each, dry_run=options.dry_run, waited=not options.detach)
-        print(line, *each.plan, sep="\n  ")
+        print(hints.for_command(line, options), *each.plan, sep="\n  ")
 
 
 def _plan_data(each: "Outcome") -> dict[str, Any]:

@@ -7,6 +7,7 @@ from datetime import timedelta
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing, terminal
+from warren.model.image_names import with_short_digests
 
 FIELDS = ("at", "kind", "message", "service", "task", "node")
 """The fields of an event in `-o json` output."""
@@ -42,7 +43,8 @@ def events(options: Options) -> int:
             if not listing.matches(data, criteria):
                 continue
             if options.output == "table":
-                print(f"{data['at']}  {terminal.one_line(event.message)}", flush=True)
+                message = terminal.one_line(with_short_digests(event.message))
+                print(f"{data['at']}  {message}", flush=True)
             else:
                 print(json.dumps(data, ensure_ascii=False), flush=True)
     return 0

@@ -221,7 +221,7 @@ def update(options: Options) -> int:
             lease=options.lease,
             dry_run=options.dry_run,
         )
-    _warn_about_pinned(applied)
+    _warn_about_pinned(options, applied)
     lines = deploy.result_lines(options, kinds.NODE, options.node, applied)
     return common.show_result(options, _change_data(options.node, applied), *lines)
 
@@ -251,7 +251,7 @@ def drain(options: Options) -> int:
             move_volumes=options.move_volumes,
             dry_run=options.dry_run,
         )
-        _warn_about_pinned(applied)
+        _warn_about_pinned(options, applied)
         if options.dry_run:
             moves = "".join(f"; volume {each} would move" for each in applied.moving_volumes)
             lines = common.plan_lines(f"{name}: would be drained{moves}", applied.plan)
@@ -274,11 +274,12 @@ def drain(options: Options) -> int:
     return common.show_result(options, _change_data(name, applied), f"{name}: drained")
 
 
-def _warn_about_pinned(applied: "NodeApplied") -> None:
+def _warn_about_pinned(options: Options, applied: "NodeApplied") -> None:
+    from warren.cli.output import hints
     from warren.client import drains
 
     for warning in drains.warnings(applied):
-        common.print_stderr(f"warning: {warning}")
+        common.print_stderr(f"warning: {hints.for_command(warning, options)}")
 
 
 def promote(options: Options) -> int:

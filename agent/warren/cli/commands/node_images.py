@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.model.errors import InvalidInput
+from warren.model.image_names import with_short_digests
 from warren.model.units import format_bytes_short
 from warren.model.views import NodeImage, NodeImages
 
@@ -90,7 +91,7 @@ def _row(node: str, image: NodeImage) -> tuple[str, ...]:
 
 def _name(image: NodeImage) -> str:
     """Returns an image's names in their usual short form, or its ID if it has none."""
-    return ", ".join(_short(image.names)) or image.id
+    return with_short_digests(", ".join(_short(image.names))) or image.id
 
 
 def _short(names: Iterable[str]) -> Iterable[str]:

@@ -15,6 +15,7 @@ from warren.cli.output import listing
 from warren.cli.output.progress import ProgressLine
 from warren.model import kinds, manifest, port_spans
 from warren.model.errors import InvalidInput
+from warren.model.image_names import with_short_digests
 from warren.model.proxies import AppProtocol
 from warren.model.services import NetworkMode, Port, PortMode, ServiceSpec
 from warren.model.tasks import Health, Task, TaskState
@@ -162,7 +163,7 @@ def show_tasks(options: Options, views: Sequence[ServiceView]) -> int:
             str(task.revision),
             "complete" if task.done else task.desired.value,
             f"{task.status.state.value} {common.age(task.status.since)}",
-            "-" if task.status.health is Health.NONE else task.status.health.value,
+            "-" if task.health is Health.NONE else task.health.value,
             *([view.service.spec.mtls.value if task.template.proxy else ""] if proxies else ()),
             " ".join(_message(task).split())
             if task.status.state in _WAITING
@@ -332,5 +333,5 @@ def _port(port: Port) -> str:
 
 def truncate(text: str) -> str:
     """Collapses text to one line of at most `MESSAGE_WIDTH`. `inspect` shows the full text."""
-    text = " ".join(text.split())
+    text = " ".join(with_short_digests(text).split())
     return text if len(text) <= MESSAGE_WIDTH else f"{text[: MESSAGE_WIDTH - 1]}…"

@@ -46,7 +46,7 @@ def build(
             no_cache=options.no_cache,
             dry_run=options.dry_run,
             only=only,
-            on_step=progress.report_line,
+            on_step=progress.report_step,
             on_bytes=progress.report_bytes,
         )
         declaration, results = builds.prepare(client, declaration, ownership, chosen)

@@ -6,6 +6,7 @@ import time
 from typing import TextIO
 
 from warren.cli.output import rollout_text, terminal
+from warren.model.image_names import with_short_digests
 from warren.model.units import format_bytes_short
 from warren.model.views import RolloutView, RunView, ServiceView
 
@@ -49,12 +50,8 @@ class ProgressLine:
         self._show(f"{view.service}: run {view.run.number}: {runs.progress(view)}{waiting}")
 
     def report_step(self, text: str) -> None:
-        """Shows the current step, if it has changed."""
+        """Shows the current step or a line of a program's output, if it has changed."""
         self._show(text)
-
-    def report_line(self, text: str) -> None:
-        """Shows a line of a program's output, which a terminal gets cut to its width."""
-        self._show(text[: shutil.get_terminal_size().columns - 1] if self._terminal else text)
 
     def report_bytes(self, action: str, size: int) -> None:
         """Shows the bytes transferred a few times a second, or just the action without a
@@ -70,8 +67,11 @@ class ProgressLine:
         if line == self._last:
             return
         self._last = line
-        shown = terminal.one_line(line)
-        self._stream.write(f"\r\x1b[K{shown}" if self._terminal else f"{shown}\n")
+        shown = terminal.one_line(with_short_digests(line))
+        if self._terminal:  # A line that wraps cannot be redrawn, and would be repeated.
+            self._stream.write(f"\r\x1b[K{shown[: shutil.get_terminal_size().columns - 1]}")
+        else:
+            self._stream.write(f"{shown}\n")
         self._stream.flush()
 
 

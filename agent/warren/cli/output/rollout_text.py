@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
+from warren.model.image_names import with_short_digests
 from warren.model.rollouts import Rollout, RolloutPhase, RolloutState, Strategy
 from warren.model.units import format_duration
 from warren.model.views import FailingTask, RolloutView
@@ -23,7 +24,7 @@ def line(view: RolloutView) -> str:
     what = rollout.reason if rollout.backwards else view.waiting_for
     if rollout.state is not RolloutState.RUNNING:
         text = f"{text}; {state(rollout)}"
-    return f"{text}; {what}" if what else text
+    return with_short_digests(f"{text}; {what}" if what else text)
 
 
 def status_lines(view: RolloutView, now: datetime) -> list[str]:
@@ -50,7 +51,8 @@ def status_lines(view: RolloutView, now: datetime) -> list[str]:
             for each in rollout.analyses
         ),
     ]
-    return [view.service, *(f"  {name.ljust(9)}  {text}" for name, text in rows if text)]
+    lines = (f"  {name.ljust(9)}  {with_short_digests(text)}" for name, text in rows if text)
+    return [view.service, *lines]
 
 
 def format_revisions(rollout: Rollout) -> str:

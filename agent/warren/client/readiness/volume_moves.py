@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from warren.model.errors import DeadlineExceeded, Unavailable, WaitFailed
 from warren.model.units import format_duration
-from warren.model.volume_moves import MovePhase, VolumeMovePlan
+from warren.model.volume_moves import MovePhase, VolumeMovePlan, milestone
 from warren.model.volumes import Volume
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ def wait(
             if not move.live:
                 raise WaitFailed(f"volume {name} {move.summary}")
             progress = move.summary
-        if progress != reported:
+        if milestone(progress) != milestone(reported):
             reported = progress
             on_progress(f"volume {name} {progress}")
         if timeout is not None and time.monotonic() > started + timeout.total_seconds():

@@ -70,7 +70,7 @@ def _mark_tasks_lost(state: ClusterState, down: Mapping[str, Node], now: datetim
             task.status,
             state=TaskState.LOST,
             since=now,
-            message=f"node {node.spec.name} is down{why}",
+            message=f"node {node.spec.name} went down{why}",
             address="",
         )
         losses.append(SetTaskStatus(task_id=task.id, status=status))

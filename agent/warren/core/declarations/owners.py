@@ -114,9 +114,7 @@ def plan_prune(state: ClusterState, key: ObjectKey, ownership: Ownership) -> Pru
     name, version = key.name, provenances.stored(state, key).version
     if key.kind is ObjectKind.VOLUME:
         if not ownership.prune_volumes:
-            stays = (
-                f"{key} is kept because it holds data: set prune_volumes to remove it with its data"
-            )
+            stays = "it holds data; set prune_volumes to remove it with its data"
             return PrunedObject(key=key, stays=stays)
         users = mounts.users(state, name)
         remaining = [each for each in users if _still_mounts(state, each, name)]

@@ -118,8 +118,8 @@ def test_up_removes_objects_that_are_no_longer_in_the_file(
         "service shop-db: removed",
         "service shop-setup: removed",
         "secret shop-key: removed",
-        "volume shop-data: no longer declared, but kept: volume shop-data is kept because it "
-        "holds data: set prune_volumes to remove it with its data",
+        "volume shop-data: no longer declared, but kept: it holds data; use warren volume rm to "
+        "remove it with its data",
     ]
     assert sorted(manager.state.services) == ["other", "shop-web"]
 

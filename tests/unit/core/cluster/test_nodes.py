@@ -39,7 +39,7 @@ def test_a_node_without_a_heartbeat_for_six_seconds_is_down_and_its_tasks_lost()
         live.status,
         state=TaskState.LOST,
         since=at(16.2),
-        message="node w1 is down (no heartbeat for 6s)",
+        message="node w1 went down (no heartbeat for 6s)",
         address="",
     )
     assert decision == Decision(
@@ -58,7 +58,7 @@ def test_a_task_that_came_to_a_down_node_at_the_last_moment_is_lost_too() -> Non
 
     decision = nodes.decide(state, at(20), {})
 
-    message = "node w1 is down (no heartbeat for 6s)"
+    message = "node w1 went down (no heartbeat for 6s)"
     lost = replace(task.status, state=TaskState.LOST, since=at(20), message=message)
     assert decision == Decision(commands=(SetTaskStatus(task_id=task.id, status=lost),))
 

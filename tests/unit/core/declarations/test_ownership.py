@@ -106,6 +106,5 @@ def test_objects_in_use_wait_or_stay_and_volumes_keep_their_data() -> None:
     assert pruned(replace(state, services={}), "volume data") == PrunedObject(key=data)
     assert pruned(left, "volume data", SHOP) == PrunedObject(
         key=data,
-        stays="volume data is kept because it holds data: set prune_volumes to remove it "
-        "with its data",
+        stays="it holds data; set prune_volumes to remove it with its data",
     )

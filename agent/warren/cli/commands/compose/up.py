@@ -80,6 +80,7 @@ def up(options: Options) -> int:
 
 def _print_plan(options: Options, planned: "DeclarationApplied") -> None:
     """Prints the plan: one line per new object, and the full diff for each changed object."""
+    from warren.cli.output import hints
     from warren.client import declarations
 
     for each in declarations.outcomes(planned):
@@ -89,4 +90,5 @@ def _print_plan(options: Options, planned: "DeclarationApplied") -> None:
                 "\n".join([title, *(more if each.answer.before is not None else ())])
             )
     for gone in planned.pruned:
-        common.print_stderr(declarations.pruned_line(gone, dry_run=True))
+        line = declarations.pruned_line(gone, dry_run=True)
+        common.print_stderr(hints.for_command(line, options))
