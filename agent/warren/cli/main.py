@@ -38,6 +38,7 @@ from warren.cli.commands import (
     node,
     operations,
     peering,
+    playbook,
     ranking,
     rollout,
     route,
@@ -63,6 +64,7 @@ from warren.model.errors import WarrenError
 _COMMANDS = (
     init,
     operations,
+    playbook,
     service,
     stack,
     job,

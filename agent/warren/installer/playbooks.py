@@ -26,8 +26,10 @@ COLLECTION = "warren.core"
 SITE = f"{COLLECTION}.site"
 _COLLECTION = "ansible_collections/warren/core"
 _PYTHON_PATH = Path(warren.__file__).resolve().parent.parent
-_INSTALL = "pipx install --include-deps git+https://github.com/cuemby/warren-ansible.git"
+INSTALL = "pipx install --include-deps git+https://github.com/cuemby/warren-ansible.git"
 _NO_HOSTS = re.compile("Could not match supplied host pattern|provided hosts list is empty")
+_FORK_SAFETY = {"OBJC_DISABLE_INITIALIZE_FORK_SAFETY": "YES"}
+"""macOS would otherwise kill a forked worker of Ansible that first uses certain libraries."""
 _STOP_SECONDS = 5
 """How long Ansible gets to stop its workers before it is killed."""
 
@@ -40,6 +42,11 @@ class Ansible:
     collections: Path
     """The directory that contains `ansible_collections/warren/core`."""
 
+    @property
+    def collection(self) -> Path:
+        """The directory of `warren.core`."""
+        return self.collections / _COLLECTION
+
     def program(self, name: str) -> str:
         """Returns the path of one of Ansible's programs."""
         return str(self.scripts / name)
@@ -50,13 +57,17 @@ class Ansible:
             # ansible-runner would otherwise turn off the verification of host keys.
             "ANSIBLE_HOST_KEY_CHECKING": "True",
             "ANSIBLE_FORKS": "20",  # as in the repository's ansible.cfg
-            # macOS would kill a forked worker of Ansible that first uses certain system libraries.
-            "OBJC_DISABLE_INITIALIZE_FORK_SAFETY": "YES",
+            **_FORK_SAFETY,
             **os.environ,
-            "ANSIBLE_COLLECTIONS_PATH": os.pathsep.join(map(str, (self.collections, *_paths()))),
+            "ANSIBLE_COLLECTIONS_PATH": self._search_path(),
             "ANSIBLE_NOCOLOR": "1",
             "ANSIBLE_FORCE_COLOR": "0",
         }
+
+    def shell_environment(self) -> dict[str, str]:
+        """Returns the user's environment. Only if necessary does it override an ansible.cfg."""
+        path = {} if self._is_found() else {"ANSIBLE_COLLECTIONS_PATH": self._search_path()}
+        return {**_FORK_SAFETY, **os.environ, **path}
 
     def shell_command(self, arguments: Sequence[str]) -> str:
         """Returns the `ansible-playbook` command that does the same in the user's shell."""
@@ -65,9 +76,15 @@ class Ansible:
         if on_path and Path(on_path).samefile(program):
             program = "ansible-playbook"
         command = shlex.join((program, *arguments))
-        if _first_with_collection([*_paths(), _PYTHON_PATH]) == self.collections:
+        if self._is_found():
             return command
         return f"ANSIBLE_COLLECTIONS_PATH={shlex.quote(str(self.collections))} {command}"
+
+    def _is_found(self) -> bool:
+        return _first_with_collection([*_paths(), _PYTHON_PATH]) == self.collections
+
+    def _search_path(self) -> str:
+        return os.pathsep.join(map(str, (self.collections, *_paths())))
 
 
 @dataclass(slots=True, kw_only=True)
@@ -134,20 +151,23 @@ class Run:
         self.failures[host] = reason.replace(f"{host}: ", "")  # The preflight checks name the host.
 
 
-def find() -> Ansible:
+def find(*, needs_runner: bool = True) -> Ansible:
     """Returns the installed Ansible. Raises FailedPrecondition with what to install."""
     schemes = (sysconfig.get_default_scheme(), sysconfig.get_preferred_scheme("user"))
     directories = (Path(sysconfig.get_path("scripts", scheme)) for scheme in schemes)
     scripts = next((each for each in directories if (each / "ansible-playbook").exists()), None)
-    # The collection is next to this package, in the checkout, or from ansible-galaxy.
+    # The collection is next to this package, in its checkout, from ansible-galaxy, or in the
+    # checkout from which the package was installed.
     checkout = _PYTHON_PATH.parent / "collections"
-    collections = _first_with_collection([_PYTHON_PATH, checkout, *_paths()])
-    if scripts and collections and importlib.util.find_spec("ansible_runner"):
+    collections = _first_with_collection(
+        [_PYTHON_PATH, checkout, *_paths(), Path("collections").absolute()]
+    )
+    if scripts and collections and (not needs_runner or importlib.util.find_spec("ansible_runner")):
         return Ansible(scripts=scripts, collections=collections)
     missing = "ansible-runner" if collections else "the collection warren.core"
     raise FailedPrecondition(
         f"this command needs {missing if scripts else 'ansible-core'}, which this installation "
-        f"lacks: run {_INSTALL}"
+        f"lacks: run {INSTALL}"
     )
 
 
