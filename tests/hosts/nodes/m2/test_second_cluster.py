@@ -29,7 +29,7 @@ FAR = a_site("far", ("m1",), release="foreign", managers=("m1",), behind_nat=FLE
 @pytest.fixture
 def far(client: Client, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Client]:
     """Yields a client of the second cluster. Both clusters have a border node."""
-    # site.yml changes the current context, which the concurrent tests would notice.
+    # A new cluster becomes the current context, which the concurrent tests would notice.
     context = contexts.load(FLEET)
     monkeypatch.setenv("WARREN_CONFIG_DIR", str(tmp_path))
     contexts.save(FLEET, context)
