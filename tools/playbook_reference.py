@@ -25,15 +25,15 @@ _INTRODUCTION = """\
 
 # Playbook reference
 
-This page lists every playbook with its variables. In a checkout, run a playbook by the name shown
-here, such as `remove-node.yml`. With the [installed collection](../install/releases.md), the same
-playbook is `warren.core.remove_node`, and in [AWX](../extend/awx.md) it is
-`playbooks/remove_node.yml`.
+This page lists every playbook with its variables. Run one with
+[`warren playbook`](../install/control-node.md#run-playbooks) and its name, with or without `.yml`.
+In [AWX](../extend/awx.md), `remove-node.yml` is `playbooks/remove_node.yml`. `warren examples`
+copies the files in `examples/`.
 
 Playbooks never prompt for input. Add `--check --diff` to preview a run.
 Set variables with `-e` or in an AWX survey. Playbooks that install Warren also read the
-[role variables](roles.md) from the inventory, and `--limit` selects their hosts. They fail if no
-inventory with such hosts is given with `-i`.
+[role variables](roles.md) from the inventory, and `--limit` selects their hosts. They fail without
+an inventory that has such hosts.
 
 `warren_context` selects the context to connect with. The default is `WARREN_ENDPOINTS` or
 `WARREN_CONTEXT` from the environment, then the inventory's `warren_cluster_name`, then the current

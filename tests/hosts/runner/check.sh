@@ -71,8 +71,8 @@ END
 sed -n '/^## Install in a checkout$/,/^```$/p' docs/install/control-node.md |
   sed '1,/^```sh$/d; $d' > "$work/install.sh"
 grep -q 'pip install' "$work/install.sh" || fail "found no commands under 'Install in a checkout'"
-grep '^ansible-playbook .* warren.core.site ' README.md >> "$work/install.sh" ||
-  fail "found no command that runs warren.core.site in README.md"
+grep '^warren playbook site ' README.md >> "$work/install.sh" ||
+  fail "found no command that runs site.yml in README.md"
 # shellcheck disable=SC1091 # the commands activate a virtual environment, which later steps need
 . "$work/install.sh"
 [[ -L /opt/warren/runtime ]] || fail "the portable runtime is not installed"
