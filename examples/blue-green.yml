@@ -1,5 +1,5 @@
 ---
-# ansible-playbook blue-green-service.yml -e @examples/blue-green.yml -e version=1.6
+# warren playbook blue-green-service -e @examples/blue-green.yml -e version=1.6
 service:
   name: shop
   image: "registry.example/shop:{{ version | default('1.6') }}"

@@ -1,5 +1,5 @@
 ---
-# ansible-playbook canary-service.yml -e @examples/canary.yml -e version=1.6
+# warren playbook canary-service -e @examples/canary.yml -e version=1.6
 service:
   name: shop
   image: "registry.example/shop:{{ version | default('1.6') }}"

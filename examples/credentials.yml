@@ -1,8 +1,8 @@
 ---
 # A service with a password, and a config template that is rendered for each task:
-#   ansible-playbook rotate-secret.yml -e @examples/secret.yml
+#   warren playbook rotate-secret -e @examples/secret.yml
 #   warren config create shop-settings --from-file examples/shop-settings.ini
-#   ansible-playbook deploy-service.yml -e @examples/credentials.yml
+#   warren playbook deploy-service -e @examples/credentials.yml
 service:
   name: shop
   image: registry.example/shop:1.6

@@ -1,7 +1,7 @@
 ---
 # A database with a persistent volume and a tmpfs for scratch space:
 #   warren volume create pg-data --uid 999 --gid 999 --mode 0700
-#   ansible-playbook deploy-service.yml -e @examples/database.yml
+#   warren playbook deploy-service -e @examples/database.yml
 # To dump and restore its data:
 #   warren service exec pg -- pg_dumpall -U postgres > dump.sql
 #   warren service exec pg -- psql -U postgres < dump.sql

@@ -1,6 +1,6 @@
 ---
 # A global service: one task on every node with an SSD. Matching nodes that join get a task automatically.
-# ansible-playbook deploy-service.yml -e @examples/exporter.yml -e version=1.9
+# warren playbook deploy-service -e @examples/exporter.yml -e version=1.9
 service:
   name: exporter
   mode: global

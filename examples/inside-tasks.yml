@@ -1,7 +1,7 @@
 ---
 # Runs modules in every running task of a service:
 #
-#   ansible-playbook examples/inside-tasks.yml -e service_name=web
+#   warren playbook examples/inside-tasks.yml -e service_name=web
 #
 # The raw module needs only a shell in the image. Other modules need Python.
 - name: Find the tasks

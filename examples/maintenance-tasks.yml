@@ -1,7 +1,7 @@
 ---
 # Tasks for maintain.yml, which runs them on each host after it has drained the node:
 #
-#   ansible-playbook -i inventory/mine maintain.yml -e maintain_nodes=w1 \
+#   warren playbook maintain -e maintain_nodes=w1 \
 #     -e maintain_tasks=examples/maintenance-tasks.yml
 #
 # The file is a list of tasks, not a playbook. The variable maintain_node is the name of the node.

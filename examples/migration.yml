@@ -1,7 +1,7 @@
 ---
 # A database migration. Deploy the job once, then run it on demand:
-#   ansible-playbook deploy-service.yml -e @examples/migration.yml -e version=1.6
-#   ansible-playbook run-job.yml -e job_name=migrate -e run_key=1.6
+#   warren playbook deploy-service -e @examples/migration.yml -e version=1.6
+#   warren playbook run-job -e job_name=migrate -e run_key=1.6
 service:
   name: migrate
   image: "registry.example/shop:{{ version | default('1.6') }}"

@@ -1,7 +1,7 @@
 ---
 # Dumps a database every night at 03:00 and retains a week of dumps. Create the volume first:
 #   warren volume create dumps
-#   ansible-playbook deploy-service.yml -e @examples/nightly-backup.yml
+#   warren playbook deploy-service -e @examples/nightly-backup.yml
 #   warren job ls nightly-backup
 service:
   name: nightly-backup

@@ -1,5 +1,5 @@
 ---
-# ansible-playbook deploy-service.yml -e @examples/ports.yml
+# warren playbook deploy-service -e @examples/ports.yml
 services:
   # Published on port 80 of every node, and reachable as shop.warren.internal:8080 inside the cluster.
   - name: shop

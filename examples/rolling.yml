@@ -1,5 +1,5 @@
 ---
-# ansible-playbook deploy-service.yml -e @examples/rolling.yml -e version=1.6
+# warren playbook deploy-service -e @examples/rolling.yml -e version=1.6
 service:
   name: shop
   image: "registry.example/shop:{{ version | default('1.6') }}"

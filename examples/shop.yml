@@ -1,7 +1,7 @@
 ---
 # Several services in one file. One of them pulls its image with a registry secret:
-#   ansible-playbook rotate-secret.yml -e @examples/registry.yml
-#   ansible-playbook deploy-service.yml -e @examples/shop.yml --check --diff
+#   warren playbook rotate-secret -e @examples/registry.yml
+#   warren playbook deploy-service -e @examples/shop.yml --check --diff
 services:
   - name: shop
     image: registry.example/shop:2

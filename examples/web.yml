@@ -1,5 +1,5 @@
 ---
-# ansible-playbook deploy-service.yml -e @examples/web.yml -e version=1.5
+# warren playbook deploy-service -e @examples/web.yml -e version=1.5
 service:
   name: web
   image: "registry.example/web:{{ version | default('1.5') }}"

@@ -2,8 +2,8 @@
 # Checks the hosts, the runtime, the managers, the services and the routes for unsafe settings, and writes one report.
 # It changes nothing on the hosts or in the cluster. See docs/security/security-check.md.
 #
-#   ansible-playbook -i inventory/mine audit.yml
-#   ansible-playbook -i inventory/mine audit.yml -e audit_baseline=security-baseline.yml -e audit_fail_on=medium
+#   warren playbook audit
+#   warren playbook audit -e audit_baseline=security-baseline.yml -e audit_fail_on=medium
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   audit_report          .html, .json or .txt file on the control node, or a list of them; not written in check mode

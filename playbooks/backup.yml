@@ -1,7 +1,7 @@
 ---
 # Backs up a running cluster to an encrypted file on the control node.
 #
-#   WARREN_BACKUP_PASSPHRASE=… ansible-playbook backup.yml -e warren_backup_dest=/srv/backups
+#   WARREN_BACKUP_PASSPHRASE=… warren playbook backup -e warren_backup_dest=/srv/backups
 #
 # Variables:
 #   warren_backup_dest             existing directory to store backups in

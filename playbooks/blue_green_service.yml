@@ -2,9 +2,9 @@
 # Starts a full set of new tasks next to the old ones, tests it, and then switches all traffic to it on every
 # node at the same time. The old tasks keep running for a grace period, which allows an instant rollback.
 #
-#   ansible-playbook blue-green-service.yml -e @examples/blue-green.yml
-#   ansible-playbook blue-green-service.yml -e @examples/blue-green.yml --check --diff  # show the plan
-#   ansible-playbook rollback.yml -e service_name=web                                   # roll back
+#   warren playbook blue-green-service -e @examples/blue-green.yml
+#   warren playbook blue-green-service -e @examples/blue-green.yml --check --diff    # show the plan
+#   warren playbook rollback -e service_name=web                                     # roll back
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   service                      service manifest, with the options of warren.core.warren_service. The strategy

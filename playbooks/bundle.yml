@@ -1,7 +1,7 @@
 ---
 # Builds the offline bundle on the control node, for hosts without internet access. See docs/install/air-gapped.md.
 #
-#   ansible-playbook bundle.yml
+#   warren playbook bundle
 #
 # Variables:
 #   warren_bundle_dir            directory to build the bundle in (default: bundle/ in the checkout)

@@ -2,8 +2,8 @@
 # Sends a growing share of traffic to a new revision of a service, runs your analysis tasks at each step, and
 # then replaces the remaining tasks. If the analysis fails, the service is rolled back.
 #
-#   ansible-playbook canary-service.yml -e @examples/canary.yml
-#   ansible-playbook canary-service.yml -e @examples/canary.yml --check --diff     # show the plan
+#   warren playbook canary-service -e @examples/canary.yml
+#   warren playbook canary-service -e @examples/canary.yml --check --diff    # show the plan
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   service                  service manifest, with the options of warren.core.warren_service. The strategy and

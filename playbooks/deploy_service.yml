@@ -3,9 +3,9 @@
 # revision is rolled out according to the service's `update` settings (see docs/deploy/rollouts.md), and a rollback
 # counts as a failure. If a rollout is already in progress, the playbook waits for it.
 #
-#   ansible-playbook deploy-service.yml -e @examples/web.yml
-#   ansible-playbook deploy-service.yml -e @examples/web.yml --check --diff     # show the plan
-#   ansible-playbook deploy-service.yml -e deploy_src=examples/declaration      # apply a directory
+#   warren playbook deploy-service -e @examples/web.yml
+#   warren playbook deploy-service -e @examples/web.yml --check --diff    # show the plan
+#   warren playbook deploy-service -e deploy_src=examples/declaration     # apply a directory
 #
 # Variables (set them as extra variables, in an AWX survey or in the inventory):
 #   service              one service manifest, with the options of warren.core.warren_service

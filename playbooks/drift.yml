@@ -2,8 +2,8 @@
 # Reports how the cluster differs from the manifests, and when, by whom and by which job it was changed. This
 # playbook changes nothing.
 #
-#   ansible-playbook drift.yml -e drift_src=examples/declaration
-#   ansible-playbook drift.yml -e drift_src=deploy -e drift_owner=shop --diff
+#   warren playbook drift -e drift_src=examples/declaration
+#   warren playbook drift -e drift_src=deploy -e drift_owner=shop --diff
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   drift_src       manifest file or directory for warren.core.warren_apply, or a list of them

@@ -2,9 +2,9 @@
 # Installs or updates etcd on the group warren_etcd, and gives the managers access to it or to an existing etcd.
 # site.yml does the same. Neither changes the storage engine of a cluster. See docs/operate/storage-engines.md.
 #
-#   ansible-playbook -i inventory/mine etcd.yml --check --diff
-#   ansible-playbook -i inventory/mine etcd.yml -e etcd_defragment=yes
-#   ansible-playbook -i inventory/mine etcd.yml -e etcd_remove=e3
+#   warren playbook etcd --check --diff
+#   warren playbook etcd -e etcd_defragment=yes
+#   warren playbook etcd -e etcd_remove=e3
 #
 # Variables, in addition to the inventory's (set them as extra variables or in an AWX survey):
 #   etcd_defragment  if yes, compact etcd, defragment one member at a time, and disarm a NOSPACE alarm (default: no)

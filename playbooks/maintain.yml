@@ -3,8 +3,8 @@
 # node's availability. A lease keeps other plays from taking another host down at the same time. If a node
 # does not drain in time, its availability is restored and the play fails. See docs/operate/maintenance.md.
 #
-#   ansible-playbook -i inventory/mine maintain.yml -e maintain_nodes=w1,w2
-#   ansible-playbook -i inventory/mine maintain.yml -e maintain_nodes=w1 \
+#   warren playbook maintain -e maintain_nodes=w1,w2
+#   warren playbook maintain -e maintain_nodes=w1 \
 #     -e maintain_tasks=examples/maintenance-tasks.yml
 #
 # Variables (set them as extra variables or in an AWX survey):

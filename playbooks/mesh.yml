@@ -2,7 +2,7 @@
 # Builds a standalone WireGuard mesh between the hosts in the warren_mesh group, without creating a cluster.
 # See docs/networking/wireguard.md.
 #
-#   ansible-playbook -i inventory/mine mesh.yml
+#   warren playbook mesh
 #
 # Variables:
 #   warren_mesh_group  inventory group whose hosts form the mesh (default: warren_mesh)

@@ -2,8 +2,8 @@
 # Moves a running cluster to the storage engine that warren_store names. For etcd, it first sets up etcd and the
 # managers' access to it, as etcd.yml does. No daemon or task restarts. See docs/operate/storage-engines.md.
 #
-#   ansible-playbook -i inventory/mine move-store.yml --check --diff
-#   ansible-playbook -i inventory/mine move-store.yml
+#   warren playbook move-store --check --diff
+#   warren playbook move-store
 #
 # Variables:
 #   warren_store        engine to move to: raft or etcd. Set it in the inventory, because site.yml also reads it

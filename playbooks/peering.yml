@@ -2,8 +2,8 @@
 # Peers two clusters, so that they can share services, secrets and configs. It also repairs, pauses or removes their
 # peering. Each cluster needs a border node and a context on this machine. See docs/networking/peering.md.
 #
-#   ansible-playbook peering.yml -e warren_peering_acceptor=west -e warren_peering_dialer=east
-#   ansible-playbook peering.yml -e warren_peering_acceptor=west -e warren_peering_dialer=east --check --diff
+#   warren playbook peering -e warren_peering_acceptor=west -e warren_peering_dialer=east
+#   warren playbook peering -e warren_peering_acceptor=west -e warren_peering_dialer=east --check --diff
 #
 # Variables:
 #   warren_peering_acceptor  context of the cluster that accepts connections (required)

@@ -2,8 +2,8 @@
 # Promotes a rollout that is waiting for approval: advances a canary to its next step, or switches the traffic
 # of a blue/green rollout. Then waits until the rollout finishes or needs approval again.
 #
-#   ansible-playbook promote.yml -e service_name=web
-#   ansible-playbook promote.yml -e service_name=web -e promote_full=true     # promote all steps
+#   warren playbook promote -e service_name=web
+#   warren playbook promote -e service_name=web -e promote_full=true    # promote all steps
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   service_name          name of the service

@@ -2,8 +2,8 @@
 # Moves tasks to nodes that have joined or come back, a few tasks of each service at a time. See
 # docs/operate/maintenance.md.
 #
-#   ansible-playbook rebalance.yml --check --diff      # show what would move
-#   ansible-playbook rebalance.yml
+#   warren playbook rebalance --check --diff    # show what would move
+#   warren playbook rebalance
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   rebalance_budget        maximum number of tasks to move (default: 10 percent of all tasks)

@@ -3,8 +3,8 @@
 # up-to-date log. Without -e warren_recover_confirm=yes, it only reports what it would do and what may be
 # lost. See docs/operate/backup.md.
 #
-#   ansible-playbook -i inventory/mine recover.yml
-#   ansible-playbook -i inventory/mine recover.yml -e warren_recover_confirm=yes
+#   warren playbook recover
+#   warren playbook recover -e warren_recover_confirm=yes
 #
 # Variables:
 #   warren_recover_confirm  if yes, perform the recovery (default: no)

@@ -3,8 +3,8 @@
 # host. An unreachable host is only removed from the cluster. Requires -e warren_reset_confirm=yes. Remove the
 # hosts from the inventory afterwards. See docs/operate/nodes.md.
 #
-#   ansible-playbook -i inventory/mine remove-node.yml --limit w4 -e warren_reset_confirm=yes --check --diff
-#   ansible-playbook -i inventory/mine remove-node.yml --limit w4 -e warren_reset_confirm=yes
+#   warren playbook remove-node --limit w4 -e warren_reset_confirm=yes --check --diff
+#   warren playbook remove-node --limit w4 -e warren_reset_confirm=yes
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   warren_reset_confirm    must be yes, to confirm the removal

@@ -1,7 +1,7 @@
 ---
 # Removes a service from the cluster and waits until its last task has stopped.
 #
-#   ansible-playbook remove-service.yml -e service_name=web
+#   warren playbook remove-service -e service_name=web
 #
 # Variables:
 #   service_name         name of the service

@@ -3,8 +3,8 @@
 # restarted. Placement constraints are not rewritten, so the play fails first if the new name would force a
 # task to move. See docs/operate/nodes.md.
 #
-#   ansible-playbook -i inventory/mine rename-node.yml --limit edge-1 --check
-#   ansible-playbook -i inventory/mine rename-node.yml --limit edge-1
+#   warren playbook rename-node --limit edge-1 --check
+#   warren playbook rename-node --limit edge-1
 #
 # The new name is the host's warren_node_name, which defaults to its inventory name.
 #

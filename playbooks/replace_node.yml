@@ -4,8 +4,8 @@
 # In the inventory, replace the old host with the new one under the same node name. A host that is already
 # the node is skipped. See docs/operate/nodes.md.
 #
-#   ansible-playbook -i inventory/mine replace-node.yml --limit w1 --check --diff
-#   ansible-playbook -i inventory/mine replace-node.yml --limit w1
+#   warren playbook replace-node --limit w1 --check --diff
+#   warren playbook replace-node --limit w1
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   replace_volumes         if yes, replace the node even if it has local volumes. Their tasks wait until

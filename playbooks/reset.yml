@@ -4,7 +4,7 @@
 # warren_etcd is removed only if the run includes all its hosts, and no manager still uses it. See
 # docs/operate/nodes.md.
 #
-#   ansible-playbook -i inventory/mine reset.yml --limit w4 -e warren_reset_confirm=yes
+#   warren playbook reset --limit w4 -e warren_reset_confirm=yes
 #
 # Variables:
 #   warren_reset_confirm  must be yes, to confirm the reset (default: no)

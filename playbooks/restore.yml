@@ -2,7 +2,7 @@
 # Restores a cluster from a backup onto new or reset hosts. It ends with what is still missing, such as the data of
 # volumes and pushed images, and the command for each item. Tasks wait until their volumes have their data.
 #
-#   ansible-playbook -i inventory/new restore.yml -e warren_restore_archive=/srv/backups/demo-….backup
+#   warren playbook restore -i inventory/new -e warren_restore_archive=/srv/backups/demo-….backup
 #
 # With --check, the playbook verifies the backup, and shows what it expects to be missing.
 #

@@ -2,8 +2,8 @@
 # Rolls back a service. A rollout in progress is reversed; otherwise the service returns to the previous good
 # revision, or to the one that you specify. Running it twice without a revision rolls back only once.
 #
-#   ansible-playbook rollback.yml -e service_name=web
-#   ansible-playbook rollback.yml -e service_name=web -e rollback_revision=4 --check --diff
+#   warren playbook rollback -e service_name=web
+#   warren playbook rollback -e service_name=web -e rollback_revision=4 --check --diff
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   service_name           name of the service

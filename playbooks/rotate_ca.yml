@@ -2,10 +2,10 @@
 # Rotates the cluster CA and the identity CA, with all certificates that they issued. The cluster performs the
 # rotations without dropping connections; this playbook starts them and waits. See docs/security/cluster-ca.md.
 #
-#   ansible-playbook rotate-ca.yml                             # users have seven days to renew
-#   ansible-playbook rotate-ca.yml -e warren_ca_overlap=0s     # retire the old CA immediately
-#   ansible-playbook rotate-ca.yml -e warren_ca_max_age=365d
-#   ansible-playbook rotate-ca.yml -e warren_ca_kind=identity  # only the CA of tasks
+#   warren playbook rotate-ca                               # users have seven days to renew
+#   warren playbook rotate-ca -e warren_ca_overlap=0s       # retire the old CA immediately
+#   warren playbook rotate-ca -e warren_ca_max_age=365d
+#   warren playbook rotate-ca -e warren_ca_kind=identity    # only the CA of tasks
 #
 # Variables:
 #   warren_ca_kind     which CA to rotate: cluster, identity or both (default: both)

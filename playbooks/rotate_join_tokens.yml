@@ -2,9 +2,9 @@
 # Revokes old join tokens and optionally creates a new one. Nodes that have joined need no token, and site.yml
 # creates its own. A second run within `join_token_max_age` changes nothing. See docs/security/key-rotation.md.
 #
-#   ansible-playbook rotate-join-tokens.yml --check
-#   ansible-playbook rotate-join-tokens.yml -e join_token_max_age=0s      # revoke all, such as after a leak
-#   ansible-playbook rotate-join-tokens.yml -e join_token_dest=/root/worker.token
+#   warren playbook rotate-join-tokens --check
+#   warren playbook rotate-join-tokens -e join_token_max_age=0s    # revoke all, such as after a leak
+#   warren playbook rotate-join-tokens -e join_token_dest=/root/worker.token
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   join_token_max_age  revoke only tokens older than this (default: 1h, which spares those of a running

@@ -2,9 +2,9 @@
 # Rotates the WireGuard keys of nodes. The cluster rotates one node at a time without packet loss; this
 # playbook starts the rotation and waits. See docs/security/key-rotation.md.
 #
-#   ansible-playbook rotate-mesh-keys.yml
-#   ansible-playbook rotate-mesh-keys.yml -e warren_mesh_key_max_age=90d
-#   ansible-playbook rotate-mesh-keys.yml -e '{"warren_mesh_key_nodes": ["w1"]}'
+#   warren playbook rotate-mesh-keys
+#   warren playbook rotate-mesh-keys -e warren_mesh_key_max_age=90d
+#   warren playbook rotate-mesh-keys -e '{"warren_mesh_key_nodes": ["w1"]}'
 #
 # Variables:
 #   warren_mesh_key_nodes    names of the nodes (default: all)

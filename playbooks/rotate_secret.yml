@@ -3,8 +3,8 @@
 # a service's tasks fail with the new value, the service is rolled back to the previous version and the
 # playbook fails with the reason. An unchanged value changes nothing. See docs/deploy/secrets.md.
 #
-#   ansible-playbook rotate-secret.yml -e @examples/secret.yml --ask-vault-pass
-#   ansible-playbook rotate-secret.yml -e secret_name=web-tls -e secret_src=/etc/ssl/private/web.key
+#   warren playbook rotate-secret -e @examples/secret.yml --ask-vault-pass
+#   warren playbook rotate-secret -e secret_name=web-tls -e secret_src=/etc/ssl/private/web.key
 #
 # Never pass a value with -e on the command line, where other users can see it. Put it in a file encrypted
 # with Ansible Vault, or fetch it with a lookup.

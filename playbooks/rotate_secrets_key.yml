@@ -3,8 +3,8 @@
 # services are not affected. The cluster re-encrypts a few versions at a time; after an interruption, run the
 # playbook again to wait for the rotation in progress. See docs/security/key-rotation.md.
 #
-#   ansible-playbook rotate-secrets-key.yml
-#   ansible-playbook rotate-secrets-key.yml -e secrets_key_max_age=90d
+#   warren playbook rotate-secrets-key
+#   warren playbook rotate-secrets-key -e secrets_key_max_age=90d
 #
 # Variables:
 #   secrets_key_max_age  rotate only if the key is older than this (default: 0s, always)

@@ -2,8 +2,8 @@
 # Runs a job and waits for it to finish. If the job fails, the playbook fails with the job's last log lines.
 # The job must already exist as a service with `mode: job`; see docs/deploy/jobs.md.
 #
-#   ansible-playbook run-job.yml -e job_name=migrate
-#   ansible-playbook run-job.yml -e job_name=migrate -e '{"run_args": ["up"], "run_env": {"TO": "7"}}'
+#   warren playbook run-job -e job_name=migrate
+#   warren playbook run-job -e job_name=migrate -e '{"run_args": ["up"], "run_env": {"TO": "7"}}'
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   job_name          name of the job

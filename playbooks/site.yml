@@ -1,8 +1,8 @@
 ---
 # Creates a cluster from the inventory, or updates an existing one to match it. See docs/install/cluster.md.
 #
-#   ansible-playbook -i inventory/mine site.yml --check --diff
-#   ansible-playbook -i inventory/mine site.yml
+#   warren playbook site --check --diff
+#   warren playbook site
 #
 # Its variables are those of the roles; see docs/reference/roles.md.
 - name: Run preflight checks

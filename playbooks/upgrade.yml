@@ -3,8 +3,8 @@
 # Containers keep running. The upgrade stops as soon as a manager, node or service becomes unhealthy. To
 # downgrade, run the older version's playbook with its bundle. See docs/operate/upgrading.md.
 #
-#   ansible-playbook -i inventory/mine upgrade.yml -e warren_bundle=$PWD/bundle --check --diff
-#   ansible-playbook -i inventory/mine upgrade.yml -e warren_bundle=$PWD/bundle
+#   warren playbook upgrade -e warren_bundle=$PWD/bundle --check --diff
+#   warren playbook upgrade -e warren_bundle=$PWD/bundle
 #
 # Variables, in addition to the inventory's (set them as extra variables or in an AWX survey):
 #   warren_bundle           offline bundle of the version to install (default: the inventory's value)

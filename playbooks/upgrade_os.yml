@@ -3,8 +3,8 @@
 # first, under the same lease as in maintain.yml. Its availability is restored afterwards, even after a failure,
 # which stops the play. Hosts that are up to date are skipped. See docs/operate/maintenance.md.
 #
-#   ansible-playbook -i inventory/mine upgrade-os.yml --check     # show which hosts need an upgrade
-#   ansible-playbook -i inventory/mine upgrade-os.yml --limit w1,w2
+#   warren playbook upgrade-os --check    # show which hosts need an upgrade
+#   warren playbook upgrade-os --limit w1,w2
 #
 # Variables (set them as extra variables or in an AWX survey):
 #   upgrade_os_reboot        always, never, or needed: after a kernel upgrade or if a package requests it

@@ -1,7 +1,7 @@
 ---
 # A controller that runs a service for each custom resource of the kind `website`:
 #
-#   ansible-playbook -i localhost.yml reconcile.yml
+#   warren playbook reconcile.yml -i localhost.yml
 #
 # Each run reads all websites and ignores the event that started it, so it also catches up on missed events.
 - name: Reconcile the websites

@@ -2,8 +2,8 @@
 # The east half of two peered clusters; see west.yml. The shop calls http://billing:8080, which runs only in west.
 # Calls to web go to east's own tasks, and fail over to west when none is ready.
 #
-#   ansible-playbook examples/federation/east.yml -e registry=registry.example --check --diff
-#   ansible-playbook examples/federation/east.yml -e registry=registry.example
+#   warren playbook examples/federation/east.yml -e registry=registry.example --check --diff
+#   warren playbook examples/federation/east.yml -e registry=registry.example
 - name: Deploy the services of east
   hosts: localhost
   gather_facts: false

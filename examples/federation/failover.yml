@@ -1,6 +1,6 @@
 ---
 # Runs `web` in two peered clusters, each of which fails over to the other. Apply it once for each cluster:
-#   ansible-playbook deploy-service.yml -e @examples/federation/failover.yml \
+#   warren playbook deploy-service -e @examples/federation/failover.yml \
 #     -e "warren_context=east site=east peer=west registry=registry.example.com"
 services:
   - name: web

@@ -2,8 +2,8 @@
 # The west half of two peered clusters, whose contexts and peerings are named west and east. It exports two services
 # and a secret. The two playbooks can run in either order:
 #
-#   ansible-playbook examples/federation/west.yml -e registry=registry.example --check --diff
-#   ansible-playbook examples/federation/west.yml -e registry=registry.example
+#   warren playbook examples/federation/west.yml -e registry=registry.example --check --diff
+#   warren playbook examples/federation/west.yml -e registry=registry.example
 - name: Deploy the services of west
   hosts: localhost
   gather_facts: false

@@ -1,7 +1,7 @@
 ---
 # Publishes the service `hello` through a Cloudflare tunnel. See docs/networking/cloudflare-tunnel.md.
 #
-#   CLOUDFLARE_API_TOKEN=… ansible-playbook tunnel.yml -e zone=example.com -e credentials_file=tunnel.json
+#   CLOUDFLARE_API_TOKEN=… warren playbook tunnel.yml -e zone=example.com -e credentials_file=tunnel.json
 - name: Publish the service through a Cloudflare tunnel
   hosts: localhost
   gather_facts: false

@@ -1,6 +1,6 @@
 ---
 # Sends the logs of all tasks to a collector with rsyslog, as JSON lines over TCP. See docs/monitor/log-shipping.md.
-# ansible-playbook examples/log-shipping/ship-logs.yml -e log_host=logs.example -e log_port=5170
+# warren playbook examples/log-shipping/ship-logs.yml -e log_host=logs.example -e log_port=5170
 - name: Ship the logs of tasks
   hosts: warren_managers:warren_workers
   become: true
