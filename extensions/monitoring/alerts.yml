@@ -143,7 +143,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The portable runtime of {{ $labels.node }} is older than 60 days, or its age is unknown."
-          description: "To update it, run: ansible-playbook upgrade.yml -e warren_runtime_refresh=true."
+          description: "To update it, run: warren upgrade -e warren_runtime_refresh=true."
           runbook_url: https://github.com/cuemby/warren-ansible/blob/HEAD/docs/operate/nodes.md
       - alert: WarrenDiskStuck
         expr: warren_images_disk_stuck == 1

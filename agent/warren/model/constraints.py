@@ -226,7 +226,7 @@ class ImageName:
         if not value:
             return "must not be empty"
         if "{{" in value:
-            return f"{value!r} is a template; deploy it with ansible-playbook deploy-service.yml"
+            return f"{value!r} is a template; deploy it with warren playbook deploy-service"
         if image_names.is_name(value):
             return None
         return f"{value!r} is not an image reference, such as registry.example/shop:1.6"

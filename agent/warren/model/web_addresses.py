@@ -57,7 +57,7 @@ def refuse_host(text: str) -> str | None:
         return None
     host = text.strip().lower()
     if "{{" in text:
-        return f"{text!r} is a template; deploy it with ansible-playbook deploy-service.yml"
+        return f"{text!r} is a template; deploy it with warren playbook deploy-service"
     if "://" in text or "/" in text:
         return _url_as_host_error(text)
     names = re.split(r"[,;\s]+", host)

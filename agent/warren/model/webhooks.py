@@ -143,7 +143,7 @@ def validate(webhook: Webhook, path: str) -> None:
 def _url_problem(url: str) -> str:
     """Returns the reason why the URL is invalid. It omits the URL, which may hold a password."""
     if "{{" in url:
-        return "is a template; apply it with ansible-playbook"
+        return "is a template; apply it with warren playbook deploy-service"
     try:
         parts = urlsplit(url)
         host, port = parts.hostname or "", parts.port

@@ -47,7 +47,7 @@ def test_internationalized_names_are_encoded_as_clients_send_them(written: str, 
         ("a..example", "is not a host name, such as shop.example or *.shop.example"),
         ("[::1]", "is not a host name, such as shop.example or *.shop.example"),
         ("a b!", "is not a host name, such as shop.example or *.shop.example"),
-        ("{{ host }}", "is a template; deploy it with ansible-playbook deploy-service.yml"),
+        ("{{ host }}", "is a template; deploy it with warren playbook deploy-service"),
     ],
 )
 def test_an_invalid_host_is_rejected_with_a_suggestion(written: str, refusal: str) -> None:

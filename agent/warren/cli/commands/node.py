@@ -450,7 +450,7 @@ def _refresh_hint(views: Sequence[NodeView]) -> str:
     nodes = names[0] if len(names) == 1 else f"{len(names):,} nodes"
     return (
         f"the portable runtime of {nodes} is older than {host_runtimes.AGE_MAX.days} days; to "
-        "install security updates, run: ansible-playbook upgrade.yml -e warren_runtime_refresh=true"
+        "install security updates, run: warren upgrade -e warren_runtime_refresh=true"
     )
 
 

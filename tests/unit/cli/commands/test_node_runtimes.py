@@ -16,7 +16,7 @@ from tests.unit.cli.command import Run
 
 REFRESH = (
     "is older than 60 days; to install security updates, run: "
-    "ansible-playbook upgrade.yml -e warren_runtime_refresh=true\n"
+    "warren upgrade -e warren_runtime_refresh=true\n"
 )
 
 
