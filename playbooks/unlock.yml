@@ -2,7 +2,7 @@
 # Sends the autolock passphrase to all locked managers. With autolock, a manager is locked after every start.
 # If no manager is locked, nothing changes. See docs/deploy/secrets.md.
 #
-#   warren playbook unlock -e @vaulted.yml --ask-vault-pass
+#   warren playbook unlock -e @FILE --ask-vault-pass
 #
 # Variables:
 #   warren_cluster_unlock_key  the passphrase; keep it in a file encrypted with Ansible Vault
