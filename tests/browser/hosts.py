@@ -55,7 +55,7 @@ class Host:
             self._worker = ScriptedWorker(self._manager, self._node.id)
             description = replace(self._node.description, warren="0.2.0", cpus=4.0)
             hello = warren_pb2.Hello(description=convert.to_message(description))
-            hello.keeps_usage_history = True
+            hello.keeps_usage_history = hello.guards = True
             self._worker.say(hello=hello)
             doing = [asyncio.create_task(each) for each in (self._beat(), self._listen())]
             try:
@@ -88,6 +88,12 @@ class Host:
                     self._worker.say(calls=self._calls(message.measure_calls))
                 case "read_samples":
                     self._worker.say(samples=self._samples(message.read_samples))
+                case "images":
+                    number = message.images.request_id
+                    self._worker.say(images=warren_pb2.ImagesAnswer(request_id=number))
+                case "examine_image":
+                    number = message.examine_image.request_id
+                    self._worker.say(image_examined=warren_pb2.ImageExamined(request_id=number))
                 case "cancel":
                     if writer := self._writers.pop(message.cancel.request_id, None):
                         writer.cancel()

@@ -18,7 +18,7 @@ async def promote(page: Page, base: str, service: str, shares: tuple[int, ...]) 
 async def follow_logs(page: Page, base: str, service: str) -> None:
     """Opens a service's log, waits for new lines, and then filters by one task."""
     await page.goto(f"{base}/services/{service}")
-    await page.get_by_role("main").get_by_role("link", name="Logs").click()
+    await page.get_by_role("main").get_by_role("link", name="Logs").first.click()
     lines = page.locator(".log p")
     await lines.first.wait_for()
     before = await lines.count()

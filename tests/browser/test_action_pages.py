@@ -73,7 +73,7 @@ async def test_a_conflict_shows_the_new_plan_and_applies_nothing(
     async with signed_in(chrome, site, "/services/web") as opened:
         dialog = await begin(opened.page, "Scale", 3)
         await expect(dialog).to_contain_text("slot 3 start on ")
-        await expect(dialog).to_contain_text("undoes this change, because it declares replicas")
+        await expect(dialog).to_contain_text("whose next deployment can reset replicas.")
         await change(site, "PATCH", "/services/web", {"replicas": 4})
         await until(site, "web")
 
@@ -146,7 +146,7 @@ async def test_a_rollback_shows_what_changes_and_who_undoes_it(chrome: Browser, 
         await button(dialog, "Show values").click()
         await expect(dialog.locator("del")).to_contain_text("onerror")
         await expect(dialog).to_contain_text("web belongs to shop")
-        await expect(dialog).to_contain_text("because it declares env")
+        await expect(dialog).to_contain_text("can reset env.")
         await check_page(opened, "rollback")
 
         await button(dialog, "Roll back to revision 1").click()

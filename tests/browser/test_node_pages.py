@@ -62,6 +62,9 @@ async def test_a_drain_shows_what_moves_and_what_stops(chrome: Browser, site: Si
 
         await dialog.get_by_role("button", name="Drain").click()
         await expect(page.get_by_text("no tasks remaining")).to_be_visible()
+        await page.get_by_role("button", name="Move volumes").click()
+        await expect(dialog).to_contain_text("No volume can move")  # db may run only on w3.
+        await page.keyboard.press("Escape")
         await page.get_by_role("button", name="Activate").click()
 
         await expect(dialog).to_contain_text("db.1 start on w3")

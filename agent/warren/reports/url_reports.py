@@ -7,7 +7,7 @@ from warren.model import units
 from warren.model.nodes import NodeState
 from warren.model.proxies import AppProtocol
 from warren.model.route_views import RouteView
-from warren.model.routes import RouteTls
+from warren.model.routes import Route, RouteTls
 from warren.model.services import NetworkMode, Port, PortMode, Protocol
 from warren.model.views import NodeView, ServiceView
 from warren.reports.node_reports import public_address
@@ -32,12 +32,17 @@ def of_services(
     ]
 
 
+def of_route(route: Route, host: str = "") -> str:
+    """Returns the URL of a route. `host` replaces the route's own."""
+    scheme = "http" if route.tls is RouteTls.OFF else "https"
+    return f"{scheme}://{host or route.host}{'' if route.path == '/' else route.path}"
+
+
 def _route(view: RouteView, nodes: Sequence[NodeView]) -> dict[str, Any]:
     spec, host = view.spec, view.spec.host
     if host == "*":
         host = next((_bracketed(public_address(n)) for n in nodes if n.node.spec.edge), host)
-    scheme = "http" if spec.tls is RouteTls.OFF else "https"
-    return _url(f"{scheme}://{host}{'' if spec.path == '/' else spec.path}", spec.service) | {
+    return _url(of_route(spec, host), spec.service) | {
         "route": view.id,
         "certificate": view.certificate.value if view.certificate is not None else None,
         "expires_at": units.format_time(view.expires_at) if view.expires_at is not None else None,

@@ -14,6 +14,9 @@ async def test_every_page_in_the_menu_of_a_role_loads_without_errors(dashboard, 
     async with dashboard(role) as opened:
         page = opened.page
         menu = page.get_by_role("navigation", name="Views")
+        await expect(menu.get_by_role("link", name="Stacks", exact=True)).to_be_visible()
+        await menu.get_by_role("button", name="Show all pages").click()
+        await expect(menu.get_by_role("button", name="Hide unused pages")).to_be_visible()
         labels = await menu.get_by_role("link").all_inner_texts()
         assert {view.menu for view in VIEWS if view.menu and not view.reads} <= set(labels)
 

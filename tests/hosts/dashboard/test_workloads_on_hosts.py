@@ -31,11 +31,15 @@ async def test_a_stack_leads_to_a_service_its_task_and_its_log(dashboard) -> Non
     async with dashboard("operator", "/stacks/shop-playbook", manager=2) as opened:
         page = opened.page
         await expect(page.locator(".headline")).to_have_text("failing")
+        await expect(link(page, "http://dashboard-shop.example")).to_be_visible()
+        for task in ("shop-web.3", "shop-db.1", "shop-report."):
+            await expect(page.locator(".log b", has_text=task).first).to_be_attached()
         await opened.settled()
         await check_page(opened, "hosts-stack")
 
         await link(page, "shop-web").click()
         await expect(column(page, "Tasks", "Node")).to_have_text([re.compile(r"^[mw]\d$")] * 3)
+        await expect(link(page, "Terminal")).to_be_visible()
         await expect(column(page, "Routes", "Route")).to_have_text("dashboard-shop.example/")
         await expect(column(page, "Secrets and configs", "Version")).to_contain_text(["1", "1"])
         await opened.settled()

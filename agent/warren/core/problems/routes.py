@@ -28,7 +28,7 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
         is_reported = requirements.secret_for_route(route.spec) in reported
         known = certificate_views.route_problem(state, route.spec, now) if is_reported else ""
         subject = Subject(Kind.ROUTE, route.spec.name or route.id)
-        for reason in _route_reasons(state, route):
+        for reason in route_reasons(state, route):
             if reason and reason != known:
                 yield subject.critical(f"{route.spec.host}{route.spec.path}: {reason}")
 
@@ -48,7 +48,8 @@ def _certificate(certificate: Certificate, reason: str, now: datetime) -> Proble
     return subject.warning(reason) if reason else None
 
 
-def _route_reasons(state: ClusterState, route: RouteView) -> Iterator[str]:
+def route_reasons(state: ClusterState, route: RouteView) -> Iterator[str]:
+    """Yields why a route cannot serve, from the state alone. Some reasons may be empty."""
     yield from route.problems
     yield state.edge_problems.get(f"route {route.id}", "")
     name = route.spec.service

@@ -3,7 +3,7 @@
 Edge nodes report which routes they cannot serve and why. Everything else comes from the state.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from dataclasses import fields
 from datetime import datetime
 from types import MappingProxyType
@@ -49,6 +49,12 @@ def views(
     reader = _ViewBuilder(state, now, reports, applied)
     found = (reader.view(*each) for each in _all_routes(state))
     return tuple(sorted(found, key=lambda view: (view.spec.host, view.spec.path)))
+
+
+def to_services(state: ClusterState, names: Container[str], now: datetime) -> tuple[RouteView, ...]:
+    """Returns the views of the routes to these services, without the reports of edge nodes."""
+    reader = _ViewBuilder(state, now, {}, _NO_INDEXES)
+    return tuple(reader.view(*each) for each in _all_routes(state) if each[1].service in names)
 
 
 def warnings(state: ClusterState, spec: NamedRoute) -> tuple[str, ...]:

@@ -15,7 +15,7 @@ from typing import Any
 
 from warren.core.placement import rankings
 from warren.manager.context import ManagerContext
-from warren.manager.gateway import streams
+from warren.manager.gateway import streams, used_features
 from warren.model import kinds
 from warren.model.events import Event
 from warren.reports import change_reports
@@ -150,6 +150,8 @@ def _changed(before: ClusterState, after: ClusterState) -> dict[str, Any]:
         found["nodes"] = set(_nodes(before, after))
     if before.cluster is not after.cluster:
         found["cluster"] = True
+    if used_features.of(before) != used_features.of(after):
+        found["used_features"] = True
     return {
         kind: names if names is True or len(names) <= NAMES_MAX else True
         for kind, names in ((kind, _listed(names)) for kind, names in found.items())

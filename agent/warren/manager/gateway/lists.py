@@ -4,6 +4,7 @@ Services and tasks are listed from this manager's own state, because transferrin
 objects takes seconds. Only the items on the requested page are serialized.
 """
 
+from collections import defaultdict
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence
 from contextlib import aclosing
 from dataclasses import dataclass, field
@@ -19,10 +20,11 @@ from warren.core.views import object_views
 from warren.manager.gateway.error_responses import encode_json
 from warren.manager.time_slices import TimeSlicer, map_sliced
 from warren.model.errors import InvalidInput
+from warren.model.routes import Route
 from warren.model.services import Service
 from warren.model.tasks import DesiredState, Task, TaskState
 from warren.model.views import ServiceStatus, ServiceView
-from warren.reports import job_results, service_reports
+from warren.reports import job_results, service_reports, url_reports
 from warren.state.cluster import ClusterState
 
 T = TypeVar("T")
@@ -118,11 +120,18 @@ async def read_all(stream: AsyncGenerator[bytes, None]) -> list[bytes]:
 
 def services(state: ClusterState, query: ListQuery, *, is_short: bool = False) -> bytes:
     """Returns a page of services. `is_short` limits each to the columns of a table."""
-    report = short if is_short else partial(service_reports.report, share_defaults=True)
+    standalone = defaultdict[str, list[Route]](list)
+    for _, route in sorted(state.routes.items()):
+        standalone[route.spec.service].append(route.spec)
+
+    def report(service: Service) -> dict[str, Any]:
+        view, spec = view_of(state, service), service.spec
+        if is_short:
+            return service_row(ServiceRow(view, (*spec.routes, *standalone[spec.name])))
+        return service_reports.report(view, share_defaults=True)
+
     found = [state.services[name] for name in sorted(state.services)]
-    return page(
-        found, partial(_service_value, state), query, lambda each: report(view_of(state, each))
-    )
+    return page(found, partial(_service_value, state), query, report)
 
 
 def view_of(state: ClusterState, service: Service) -> ServiceView:
@@ -152,6 +161,19 @@ def short(view: ServiceView) -> dict[str, Any]:
         if rollout is None
         else {"id": rollout.id, "state": rollout.state.value, "weight": rollout.weight},
     }
+
+
+@dataclass(frozen=True, slots=True)
+class ServiceRow:
+    """A service with its own routes, and the standalone routes that lead to it."""
+
+    view: ServiceView
+    routes: tuple[Route, ...]
+
+
+def service_row(found: ServiceRow) -> dict[str, Any]:
+    """Returns the summary of a service with the URLs of its routes."""
+    return {**short(found.view), "urls": [url_reports.of_route(each) for each in found.routes]}
 
 
 @dataclass(frozen=True, slots=True)

@@ -197,7 +197,7 @@ def _responses(answer: Schema, *kinds: str) -> Schema:
 def _response_schema(endpoint: RestEndpoint, message: Any, schemas: dict[str, Schema]) -> Schema:
     if endpoint.method == "ListServices":
         schemas["ServiceInList"] = schema_inference.schema_of(ServiceView, service_reports.report)
-        schemas["ShortService"] = schema_inference.schema_of(ServiceView, lists.short)
+        schemas["ShortService"] = schema_inference.schema_of(lists.ServiceRow, lists.service_row)
         named = ("ServiceInList", "ShortService")
         return _page({"anyOf": [{"$ref": f"#/components/schemas/{name}"} for name in named]})
     if endpoint.method in _STREAMS:

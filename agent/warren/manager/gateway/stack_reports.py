@@ -1,21 +1,25 @@
-"""Describes stacks for the REST API: their health and their objects.
+"""Describes stacks for the REST API: their health, their URLs and their objects.
 
 As in `client/stacks.py`, a stack consists of the objects that one owner declares, plus the services
 that name it in their `stack` field.
 """
 
 from collections.abc import Container, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Any
 
+from warren.core.problems.routes import route_reasons
+from warren.core.views import routes as route_views
 from warren.manager.gateway import lists
 from warren.model import kinds
 from warren.model.errors import NotFound
 from warren.model.provenance import ObjectKind
+from warren.model.route_views import RouteView
 from warren.model.secrets import FileKind
 from warren.model.services import Service
-from warren.model.views import ServiceStatus, ServiceView
-from warren.reports import job_results, stack_reports
+from warren.model.views import NodeView, ServiceStatus, ServiceView
+from warren.reports import job_results, stack_reports, url_reports
 from warren.state import mounts, provenances, references, routes
 from warren.state.cluster import ClusterState
 
@@ -31,6 +35,15 @@ class StackObject:
     name: str
     owner: str
     view: ServiceView | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StackUrls:
+    """The objects from which the URLs of a stack are made."""
+
+    services: tuple[ServiceView, ...]
+    routes: tuple[RouteView, ...]
+    nodes: tuple[NodeView, ...]
 
 
 def every(state: ClusterState) -> tuple[stack_reports.Stack, ...]:
@@ -67,6 +80,25 @@ def objects(state: ClusterState, name: str) -> list[StackObject]:
     )
     used = frozenset(_used(state, [view.service for view in services]))
     return [*workloads, *own_routes, *_others(state, name, used)]
+
+
+def urls(state: ClusterState, name: str, now: datetime) -> StackUrls:
+    """Returns a stack's services with their tasks, the routes to them, and the nodes."""
+    views = {view.service.spec.name: view for view in named(state, name).services}
+    nodes = sorted(state.nodes.values(), key=lambda node: node.spec.name)
+    return StackUrls(
+        services=tuple(replace(view, tasks=state.tasks_of(key)) for key, view in views.items()),
+        routes=tuple(
+            replace(each, problems=tuple(filter(None, route_reasons(state, each))))
+            for each in route_views.to_services(state, views, now)
+        ),
+        nodes=tuple(NodeView(node=node) for node in nodes),
+    )
+
+
+def urls_report(found: StackUrls) -> dict[str, Any]:
+    """Returns the URLs of a stack, as `warren compose up` reports them."""
+    return {"urls": url_reports.of_services(found.services, found.routes, found.nodes)}
 
 
 def summary(stack: stack_reports.Stack) -> dict[str, Any]:

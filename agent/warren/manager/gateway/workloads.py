@@ -1,4 +1,4 @@
-"""Serves jobs, stacks, single tasks and the differences between revisions.
+"""Serves jobs, stacks, single tasks, the differences between revisions, and the used features.
 
 No API method returns these, so they are computed from this manager's own state, for callers that
 may read a service's history.
@@ -6,6 +6,8 @@ may read a service's history.
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from datetime import datetime
+from functools import partial
 from typing import Any
 
 from starlette.requests import Request
@@ -16,7 +18,7 @@ from warren.core.base import names, redaction
 from warren.core.rollouts import views as rollout_views
 from warren.core.specs import merging
 from warren.manager import time_slices
-from warren.manager.gateway import job_reports, lists, requests, stack_reports
+from warren.manager.gateway import job_reports, lists, requests, stack_reports, used_features
 from warren.manager.gateway.error_responses import json_response
 from warren.manager.gateway.rest import RestHandlers
 from warren.model import manifest, units
@@ -35,8 +37,8 @@ class Read:
     path: str
     operation: str
     summary: str
-    find: Callable[[ClusterState, Mapping[str, str]], Any]
-    """Receives the parameters of the path and of the query."""
+    find: Callable[[ClusterState, Mapping[str, str], datetime], Any]
+    """Receives the parameters of the path and of the query, and the current time."""
     kind: type
     report: Callable[[Any], dict[str, Any]]
     is_list: bool = False
@@ -62,24 +64,25 @@ async def handle(calls: RestHandlers, read: Read, request: Request) -> Response:
     query = lists.parse_query(request.query_params, ("stale",))
     state = await calls.router.read(methods.control("GetHistory"), caller, stale=stale)
     state, given = time_slices.detached(state), {**request.query_params, **request.path_params}
-    found = await calls.context.plan_executor.run(lambda: read.find(state, given), len(state.tasks))
+    find = partial(read.find, state, given, calls.context.now())
+    found = await calls.context.plan_executor.run(find, len(state.tasks))
     if read.is_list:
         return json_response(await lists.page_of(found, query, read.report))
     return json_response(read.report(found))
 
 
-def _jobs(state: ClusterState, _: Mapping[str, str]) -> list[Service]:
+def _jobs(state: ClusterState, *_: object) -> list[Service]:
     return [each for _, each in sorted(state.services.items()) if each.spec.is_job]
 
 
-def _job(state: ClusterState, given: Mapping[str, str]) -> job_reports.JobSchedule:
+def _job(state: ClusterState, given: Mapping[str, str], _: datetime) -> job_reports.JobSchedule:
     job = state.services.get(given["name"])
     if job is None or not job.spec.is_job:
         raise NotFound(f"job {given['name']} not found")
     return job_reports.schedule_of(job)
 
 
-def _task(state: ClusterState, given: Mapping[str, str]) -> lists.TaskRow:
+def _task(state: ClusterState, given: Mapping[str, str], _: datetime) -> lists.TaskRow:
     task = state.tasks.get(given["task"])
     if task is None:
         raise NotFound(f"task {given['task']} not found, or it is no longer retained")
@@ -96,7 +99,7 @@ def _task_report(found: lists.TaskRow) -> dict[str, Any]:
     }
 
 
-def _diff(state: ClusterState, given: Mapping[str, str]) -> RevisionDiff:
+def _diff(state: ClusterState, given: Mapping[str, str], _: datetime) -> RevisionDiff:
     service = state.require_service(given["service"])
     before, after = (_template(service, key, given.get(key, "")) for key in ("from", "to"))
     return RevisionDiff(merging.changes(before, after))
@@ -133,7 +136,7 @@ READS = (
         path="/stacks",
         operation="getStacks",
         summary="list the stacks with their health",
-        find=lambda state, _: stack_reports.every(state),
+        find=lambda state, *_: stack_reports.every(state),
         kind=Stack,
         report=stack_reports.summary,
         is_list=True,
@@ -142,7 +145,7 @@ READS = (
         path="/stacks/{stack}",
         operation="getStack",
         summary="get the health of a stack",
-        find=lambda state, given: stack_reports.named(state, given["stack"]),
+        find=lambda state, given, _: stack_reports.named(state, given["stack"]),
         kind=Stack,
         report=stack_reports.summary,
     ),
@@ -150,10 +153,18 @@ READS = (
         path="/stack-objects/{stack}",
         operation="getStackObjects",
         summary="list the objects of a stack",
-        find=lambda state, given: stack_reports.objects(state, given["stack"]),
+        find=lambda state, given, _: stack_reports.objects(state, given["stack"]),
         kind=stack_reports.StackObject,
         report=stack_reports.object_report,
         is_list=True,
+    ),
+    Read(
+        path="/stack-urls/{stack}",
+        operation="getStackUrls",
+        summary="get the URLs of a stack's routes and published ports",
+        find=lambda state, given, now: stack_reports.urls(state, given["stack"], now),
+        kind=stack_reports.StackUrls,
+        report=stack_reports.urls_report,
     ),
     Read(
         path="/tasks/{task}",
@@ -171,5 +182,13 @@ READS = (
         kind=RevisionDiff,
         report=lambda diff: {"changes": change_reports.changes(diff.changes)},
         numbers=("from", "to"),
+    ),
+    Read(
+        path="/used-features",
+        operation="getUsedFeatures",
+        summary="get the optional features that the cluster uses",
+        find=lambda state, *_: used_features.of(state),
+        kind=used_features.UsedFeatures,
+        report=used_features.report,
     ),
 )

@@ -64,6 +64,27 @@ async def test_a_stack_without_an_owner_lists_the_objects_that_its_services_use(
     assert [each["name"] for each in objects] == ["web", "www", "banner"]
 
 
+async def test_the_urls_of_a_stack_and_of_its_services_include_standalone_routes(
+    site: Site,
+) -> None:
+    web = {"name": "web", "image": "w:1", "replicas": 0, "routes": [{"host": "shop.example"}]}
+    declared = {"owner": "team/shop", "services": [web | {"ports": [{"target": 80}]}]}
+    www = {"host": "www.example", "path": "/a", "service": "web", "tls": "off"}
+    await site.ask("POST", "/declaration", declared)
+    await site.ask("PUT", "/routes/www", www)
+    await site.ask("PUT", "/routes/old", {"host": "old.example", "redirect": "https://a.example"})
+
+    urls = (await site.ask("GET", "/stack-urls/team%2Fshop")).body["urls"]
+    (row,) = (await site.ask("GET", "/services?short=true")).body["items"]
+
+    assert row["urls"] == ["https://shop.example", "http://www.example/a"]
+    assert [(each["url"], each["route"], each["certificate"]) for each in urls] == [
+        ("https://shop.example", "web.routes[0]", "wanted"),
+        ("http://www.example/a", "routes.www", None),
+    ]
+    assert urls[1]["problems"] == ["there is no edge node", "service web has no ready task"]
+
+
 async def test_a_task_and_a_diff_have_no_registry_password(site: Site) -> None:
     spec = ServiceSpec(name="web", image="w:1", registry_auth=AUTH)
     put = PutService(spec=spec, expected_version=0, now=datetime.now(UTC))
@@ -90,6 +111,8 @@ async def test_invalid_requests_are_rejected(site: Site) -> None:
         "/jobs/web": (404, "job web not found"),
         "/stacks/shop": (404, "stack shop not found"),
         "/stack-objects/": (404, "stack  not found"),
+        "/stack-urls/shop": (404, "stack shop not found"),
+        "/stack-logs/team%2Fshop": (404, "stack team/shop has no services"),
         "/tasks/web-1-x": (404, "task web-1-x not found, or it is no longer retained"),
         "/services/web/diff?from=1": (400, "to: must be the number of a revision"),
         "/services/web/diff?from=1&to=2": (404, "revision 2 of web is not in the revision history"),

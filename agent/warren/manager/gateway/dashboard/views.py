@@ -14,6 +14,8 @@ class View:
     """The label in the menu. A page without one is reached through links."""
     reads: str = ""
     """An API method that not every role may call. The menu omits the page for those roles."""
+    feature: str = ""
+    """The value of an `OptionalFeature`. The menu omits the page while no object uses it."""
 
     @property
     def pattern(self) -> str:
@@ -31,10 +33,10 @@ GROUPS: dict[str, tuple[View, ...]] = {
         View("/services/{name}", "service.js", "Service"),
         View("/services/{name}/rollout", "rollout.js", "Rollout"),
         View("/services/{name}/revisions", "revisions.js", "Revisions"),
-        View("/jobs", "jobs.js", "Jobs", "Jobs"),
+        View("/jobs", "jobs.js", "Jobs", "Jobs", feature="jobs"),
         View("/jobs/{name}", "job.js", "Job"),
         View("/jobs/{name}/runs/{number}", "run.js", "Run"),
-        View("/stacks", "stacks.js", "Stacks", "Stacks"),
+        View("/stacks", "stacks.js", "Stacks", "Stacks", feature="stacks"),
         View("/stacks/{name}", "stacks.js", "Stack"),
         View("/tasks", "tasks.js", "Tasks", "Tasks"),
         View("/tasks/{id}", "task.js", "Task"),
@@ -42,19 +44,19 @@ GROUPS: dict[str, tuple[View, ...]] = {
         View("/logs", "logs.js", "Logs", "Logs"),
     ),
     "Network": (
-        View("/routes", "routes.js", "Routes", "Routes", "ListRoutes"),
+        View("/routes", "routes.js", "Routes", "Routes", "ListRoutes", feature="routes"),
         View("/routes/{name}", "routes.js", "Route"),
         View("/certificates", "certificates.js", "Certificates", "Certificates",
-             "ListCertificates"),
-        View("/traffic", "traffic.js", "Traffic", "Traffic"),
-        View("/federation", "federation.js", "Federation", "Federation"),
+             "ListCertificates", feature="certificates"),
+        View("/traffic", "traffic.js", "Traffic", "Traffic", feature="traffic"),
+        View("/federation", "federation.js", "Federation", "Federation", feature="federation"),
     ),
     "Data": (
-        View("/volumes", "volumes.js", "Volumes", "Volumes"),
+        View("/volumes", "volumes.js", "Volumes", "Volumes", feature="volumes"),
         View("/volumes/{name}", "volumes.js", "Volume"),
-        View("/secrets", "files.js", "Secrets", "Secrets", "ListSecrets"),
+        View("/secrets", "files.js", "Secrets", "Secrets", "ListSecrets", feature="secrets"),
         View("/secrets/{name}", "files.js", "Secret"),
-        View("/configs", "files.js", "Configs", "Configs", "ListConfigs"),
+        View("/configs", "files.js", "Configs", "Configs", "ListConfigs", feature="configs"),
         View("/configs/{name}", "files.js", "Config"),
         View("/images", "images.js", "Images", "Images", "ListPushedImages"),
     ),
@@ -67,18 +69,20 @@ GROUPS: dict[str, tuple[View, ...]] = {
     "Security": (
         View("/audit", "audit.js", "Audit", "Audit trail", "ReadAudit"),
         View("/access", "access.js", "Access", "Access", "ListAccesses"),
-        View("/identities", "identities.js", "Identities", "Identities", "ListIdentities"),
+        View("/identities", "identities.js", "Identities", "Identities", "ListIdentities",
+             feature="identities"),
         View("/security", "security.js", "Security", "Security check", "ListAccesses"),
     ),
     "Extensions": (
         View("/admission-policies", "admission-policies.js", "AdmissionPolicies",
-             "Admission policies", "ListAdmissionPolicies"),
+             "Admission policies", "ListAdmissionPolicies", feature="admission_policies"),
         View("/admission-policies/{name}", "admission-policies.js", "AdmissionPolicy"),
         View("/custom-resources", "custom-resources.js", "CustomResourceKinds",
-             "Custom resources", "ListCustomResourceDefinitions"),
+             "Custom resources", "ListCustomResourceDefinitions", feature="custom_resources"),
         View("/custom-resources/{kind}", "custom-resources.js", "CustomResources"),
         View("/custom-resources/{kind}/{name}", "custom-resources.js", "CustomResource"),
-        View("/rankings", "rankings.js", "Rankings", "Rankings", "ListRankings"),
+        View("/rankings", "rankings.js", "Rankings", "Rankings", "ListRankings",
+             feature="rankings"),
         View("/rankings/{name}", "rankings.js", "Ranking"),
     ),
 }

@@ -21,8 +21,10 @@ SHOWN_ON = {
     "/session": "/",
     "/stack-logs": "/stacks/{name}",
     "/stack-objects": "/stacks/{name}",
+    "/stack-urls": "/stacks/{name}",
     "/store": "/cluster",
     "/usage": "/",
+    "/used-features": "/",
     "/watch": "/custom-resources",
 }
 """The page of each collection that has no page under its own path."""

@@ -2,6 +2,7 @@
 import {html, useEffect, useRef, useState} from "./preact.js";
 import {read, write} from "./live.js";
 import {query} from "./routing.js";
+import {WithDigests} from "./parts.js";
 import {OwnerWarning, Plan, originFor} from "./action-plan.js";
 
 const TYPING_DELAY = 300;
@@ -12,9 +13,10 @@ const NO_LONGER_NEEDED = "Nothing changed: the action no longer applies.";
 export function ActionDialog({action, onResult, onClose}) {
   const dialog = useRef(), cancel = useRef(), isSending = useRef(false);
   const [value, setValue] = useState(String(action.input?.value ?? ""));
+  const [isChecked, setChecked] = useState(false);
   const [conflicts, setConflicts] = useState(0);
   const [attempt, setAttempt] = useState({});
-  const body = bodyOf(action, value);
+  const body = bodyOf(action, value, isChecked);
   const {plan, error} = usePlan(action, body, conflicts);
   const failure = plan && attempt.plan === plan && attempt.error;
   useEffect(() => dialog.current.showModal(), []);
@@ -39,10 +41,14 @@ export function ActionDialog({action, onResult, onClose}) {
 
   return html`<dialog ref=${dialog} class="action" aria-labelledby="question" onClose=${onClose}>
     <h2 id="question">${action.title}${action.path && "?"}</h2>
-    <p>${action.description}</p>
+    <p><${WithDigests} text=${action.description} /></p>
     ${action.input && html`<label><span>${action.input.label}</span>
       <input type="number" min="0" step="1" inputmode="numeric" autofocus value=${value} disabled=${attempt.pending}
         onInput=${event => setValue(event.target.value)} /></label>`}
+    ${action.option && html`<div class="option">
+      <label><input type="checkbox" checked=${isChecked} disabled=${attempt.pending} aria-describedby="option-effect"
+        onChange=${event => setChecked(event.target.checked)} />${action.option.label}</label>
+      <p id="option-effect" class="quiet">${isChecked ? action.option.on : action.option.off}</p></div>`}
     ${conflicts > 0 && html`<p class="note" role="alert">Something else changed it in the meantime, so your change was
       ${" "}not applied. Review the new plan.</p>`}
     ${action.path && html`<div class="plan" aria-live="polite">
@@ -68,7 +74,8 @@ function Failure({error}) {
 }
 
 // Returns the body of the request, or null if there is nothing to plan yet.
-function bodyOf({path, body = {}, input}, value) {
+function bodyOf({path, body = {}, input, option}, value, isChecked) {
+  if (option) return {...body, [option.name]: isChecked};
   if (!input) return path ? body : null;
   return /^\d+$/.test(value) && Number(value) !== input.value ? {...body, [input.name]: Number(value)} : null;
 }

@@ -1,6 +1,7 @@
 // Shows the result of a dry run, and warns if a tool that manages the object would undo the change.
 import {html} from "./preact.js";
 import {count} from "./format.js";
+import {WithDigests} from "./parts.js";
 import {Changes} from "./diff.js";
 
 const ORIGIN = "dashboard";
@@ -25,16 +26,20 @@ export function OwnerWarning({plan: {object, result}}) {
   return text && html`<${Warning}>${text}<//>`;
 }
 
+// The origin is that of the last change, which need not be the owner's. The declared keys need not be in its files:
+// Compose declares every key, to reset those that are omitted, and a dropped key stays recorded.
 function ownerWarning(object, keys) {
   const {owner, declared_keys: declared = []} = object.provenance || {}, tool = toolOf(object);
-  const ifSet = `If it sets ${keys.join(" or ")}, its next run undoes this change.`;
-  if (!owner) return tool && `${object.name} was configured by ${tool}. ${ifSet}`;
-  const belongs = `${object.name} belongs to ${owner}${tool && `, which was applied by ${tool}`}.`;
-  if (!declared.length) return `${belongs} ${ifSet}`;
+  if (!owner) {
+    return tool && `${object.name} was configured by ${tool}. If it sets ${keys.join(" or ")}, its next run undoes ` +
+      "this change.";
+  }
   // Applying `autoscale` also restores the replicas of a service that was scaled to 0.
-  const undone = declared.filter(key => keys.includes(key === "autoscale" ? "replicas" : key));
-  return undone.length > 0 &&
-    `${belongs} Its next run undoes this change, because it declares ${undone.join(", ")}. Change its files too.`;
+  const isDeclared = key => declared.includes(key) ||
+    (key === "replicas" && object.autoscale && declared.includes("autoscale"));
+  const undone = declared.length ? keys.filter(isDeclared) : keys;
+  return undone.length > 0 && `${object.name} belongs to ${owner}, whose next deployment can reset ` +
+    `${undone.join(", ")}. To keep this change, also make it in the files of ${owner}.`;
 }
 
 export function Plan({result, empty = "The leader runs an older release, which cannot plan this action."}) {
@@ -42,18 +47,19 @@ export function Plan({result, empty = "The leader runs an older release, which c
   const all = (result.plan || []).map(parseLine), lines = all.filter(line => line.subject !== "warning");
   const warnings = all.filter(line => !lines.includes(line)).map(line => line.text);
   return html`
-    ${[...warnings, ...warningsOf(result, lines)].map(text => html`<${Warning}>${text}<//>`)}
+    ${[...warnings, ...warningsOf(result, lines)].map(text => html`<${Warning}><${WithDigests} text=${text} /><//>`)}
     ${result.changes?.length > 0 && html`<h3>Changes</h3><${Changes} changes=${result.changes} />`}
     <h3>Plan</h3>
     ${lines.length
       ? html`<ol class="lines" aria-label="Plan">${lines.map(line => html`<${Line} ...${line} />`)}</ol>`
-      : html`<p class="quiet">${empty}</p>`}`;
+      : html`<p class="quiet">${typeof empty === "function" ? empty(result) : empty}</p>`}`;
 }
 
 const Warning = ({children}) => html`<p class="note"><strong>Warning:</strong> ${children}</p>`;
 
 const Line = ({subject, text, isContinued, isHeld}) => html`<li class=${isHeld ? "busy" : ""}>
-  ${subject && html`<strong>${subject}</strong> `}<span class=${isContinued ? "continued" : ""}>${text}</span></li>`;
+  ${subject && html`<strong>${subject}</strong> `}<span class=${isContinued ? "continued" : ""}>
+    <${WithDigests} text=${text} /></span></li>`;
 
 // The first step that cannot proceed is repeated, because it may be far down in a long plan.
 function warningsOf({warnings = [], pinned = [], moving_volumes: volumes = []}, lines) {

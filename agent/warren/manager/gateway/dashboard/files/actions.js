@@ -11,17 +11,19 @@ export function ReadOnlyNotice({method}) {
 }
 
 // Shows the actions that the user's role allows, and skips false entries. `quiet` omits the read-only notice.
+// `children` precede the buttons.
 //
 // An action has these properties:
 //   text, title, description, done   the button, the dialog's heading and introduction, and the message on success
 //   method                           the API method, which decides who sees the button
 //   verb, path, body                 the request, by default a POST. Without a path, the dialog only explains.
 //   input                            a number that the user enters: {name, label, value}
+//   option                           a checkbox, with the effect of each state: {name, label, on, off}
 //   object                           the path of the object, whose owner the dialog warns about
 //   versioned                        true to send the object's version as expected_version
-//   emptyPlan                        the text for a plan without lines, if the leader can return one
+//   emptyPlan                        the text for a plan without lines, or a function of the result that returns it
 //   variant                          the button's class: main or danger
-export function Actions({actions, quiet = false}) {
+export function Actions({actions, quiet = false, children}) {
   const who = useContext(SessionContext);
   const [opened, setOpened] = useState(null);  // Live updates must not change the action that is being confirmed.
   const [status, setStatus] = useState(null);
@@ -42,6 +44,7 @@ export function Actions({actions, quiet = false}) {
     setOpened(action);
   };
   return html`<div class="actions">
+    ${children}
     ${allowed.map(action => html`<button key=${action.text} type="button" class=${action.variant || ""}
       aria-haspopup="dialog" onClick=${event => open(event, action)}>${action.text}</button>`)}
     <span key="status" ref=${message} role="status" tabindex="-1" class=${status?.bad ? "bad" : ""}>

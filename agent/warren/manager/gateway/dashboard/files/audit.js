@@ -4,7 +4,7 @@ import {STATUS_INTERVAL, useRead} from "./live.js";
 import {query, useQuery} from "./routing.js";
 import {Time} from "./format.js";
 import {Link} from "./links.js";
-import {ErrorNotice, Title} from "./parts.js";
+import {ErrorNotice, Title, WithDigests} from "./parts.js";
 import {PAGE_SIZE, RadioGroup, Search, Table} from "./lists.js";
 import {Folded} from "./manifest.js";
 import {Notes, Reasons, quiet} from "./resource-parts.js";
@@ -83,5 +83,5 @@ function changeOf({object, did, fields = [], image}) {
   // Some actions are phrases that precede their object, such as "requested a move of".
   const isPhrase = / (of|to)$/.test(did);
   return html`<div>${isPhrase ? html`${did} ${subject}` : html`${subject} ${did}`}
-    ${details && quiet(` ${details}`)}</div>`;
+    ${details && quiet(html` <${WithDigests} text=${details} />`)}</div>`;
 }

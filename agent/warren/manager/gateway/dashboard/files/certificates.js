@@ -20,7 +20,7 @@ export function Certificates() {
 const COLUMNS = [
   ["Hosts", each => html`${summarize(each.hosts)}
     <div>${each.expires_at ? html`<${Link} kind="secret" name=${each.secret} />` : quiet(each.secret)}</div>`],
-  ["State", each => html`${stateOf(each)}<${Reasons} of=${[each.reason]} />`],
+  ["State", each => html`${certificateState(each)}<${Reasons} of=${[each.reason]} />`],
   ["Expiry", each => distance(each.expires_at)],
   ["Renewal", renewalOf],
   ["Issuer", each => each.issuer],
@@ -31,7 +31,7 @@ const COLUMNS = [
 const moreThanShown = names => names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : "";
 const summarize = names => names.slice(0, NAMES_SHOWN).join(", ") + moreThanShown(names);
 
-function stateOf({state, expires_at: expiry, expiring, reason}) {
+export function certificateState({state, expires_at: expiry, expiring, reason}) {
   const shown = (label, as) => html`<${State} of=${label} as=${as} />`;
   if (expiry && isPast(expiry)) return shown("expired", "bad");
   if (state === "failed") return shown(expiry ? "renewal failed" : "order failed", "bad");
@@ -49,7 +49,7 @@ function renewalOf(certificate) {
 }
 
 export const CertificateFacts = ({of: certificate}) => html`<${Facts} of=${[
-  ["State", stateOf(certificate)],
+  ["State", certificateState(certificate)],
   ["Expiry", certificate.expires_at &&
     html`${distance(certificate.expires_at)}, on ${certificate.expires_at.slice(0, 10)}`],
   ["Renewal", renewalOf(certificate)],

@@ -2,6 +2,7 @@
 import {html} from "./preact.js";
 import {count, parseBytes} from "./format.js";
 import {Link} from "./links.js";
+import {ImageName} from "./parts.js";
 import {Section, Table} from "./lists.js";
 
 const MAIN = "main";
@@ -34,7 +35,7 @@ export function healthCheckText({http, tcp, exec, interval}) {
 
 const CONTAINER_COLUMNS = [
   ["Container", each => each.name ? html`${each.name} <span class="quiet">${each.role}</span>` : each.role],
-  ["Image", each => html`<code>${each.image}</code>`],
+  ["Image", each => html`<${ImageName} of=${each.image} />`],
   ["Reserved", each => amountsText(each.resources.reservations)],
   ["Limits", each => amountsText(each.resources.limits)],
 ];

@@ -3,7 +3,7 @@ import {html, useState} from "./preact.js";
 import {useRead} from "./live.js";
 import {query} from "./routing.js";
 import {serviceUrl} from "./links.js";
-import {ErrorNotice} from "./parts.js";
+import {ErrorNotice, WithDigests} from "./parts.js";
 
 // The fields that may hold credentials. A test compares this with the rule in model/redaction.py.
 const SENSITIVE =
@@ -14,7 +14,8 @@ export function Changes({changes, empty = "No changes."}) {
   const [showValues, setShowValues] = useState(false);
   if (!changes?.length) return html`<p class="quiet">${empty}</p>`;
   const isSensitive = change => SENSITIVE.test(change.path);
-  const text = (change, side) => isSensitive(change) && !showValues ? "(hidden)" : change[side];
+  const text = (change, side) => isSensitive(change) && !showValues ? "(hidden)"
+    : html`<${WithDigests} text=${change[side]} />`;
   return html`<ul class="changes" aria-label="Changes">${changes.map(change => html`<li key=${change.path}>
     <code>${change.path}</code>
     <div>

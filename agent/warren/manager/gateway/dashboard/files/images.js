@@ -4,13 +4,12 @@ import {STATUS_INTERVAL, useRead} from "./live.js";
 import {query, useQuery} from "./routing.js";
 import {Time, count, size} from "./format.js";
 import {Link, Links} from "./links.js";
-import {ErrorNotice, SessionContext, State} from "./parts.js";
+import {ErrorNotice, ImageName, SessionContext, State, shortDigest} from "./parts.js";
 import {ListPage, Section, Table} from "./lists.js";
 import {Notes, Reasons, changesOf, createWith, distance, quiet} from "./resource-parts.js";
 
-const shortDigest = digest => digest.replace("sha256:", "").slice(0, 12);
 const namesOf = (names, digest) =>
-  (names.length ? names : [shortDigest(digest)]).map(name => html`<div><code>${name}</code></div>`);
+  (names.length ? names : [shortDigest(digest)]).map(name => html`<div><${ImageName} of=${name} /></div>`);
 
 export const Images = () => html`
   <${ListPage} title="Images" path="/pushed-images" noun="pushed image" searchLabel="Name or digest"

@@ -24,6 +24,15 @@ export function Link({kind, name, children}) {
   return url ? html`<a href=${url}>${children || name}</a>` : children || name;
 }
 
+// Shows the URL of an application. Only a web address with a single host is a link, because users choose its parts.
+export function AppLink({url}) {
+  const parsed = URL.canParse(url) && new URL(url);
+  const isSafe = parsed && ["http:", "https:"].includes(parsed.protocol) && !parsed.username && !parsed.password &&
+    /^[\w.:[\]-]+$/.test(parsed.hostname);
+  if (!isSafe) return html`<span class="url">${url}</span>`;
+  return html`<a class="url" href=${parsed.href} target="_blank" rel="noopener noreferrer">${url}</a>`;
+}
+
 export function Links({kind, names}) {
   if (!names?.length) return null;
   return html`<span class="flow">${names.map(name => html`<${Link} key=${name} kind=${kind} name=${name} />`)}</span>`;

@@ -1,7 +1,7 @@
-// The logs view. It follows and searches a service's logs, and keeps the last 5,000 lines.
+// The logs view. It follows and searches the logs of a service or a stack, and keeps the last 5,000 lines.
 import {Component, html, useEffect, useLayoutEffect, useRef, useState} from "./preact.js";
 import {streamLines, useRead, useVisible} from "./live.js";
-import {query, useQuery} from "./routing.js";
+import {pathSegment, query, useQuery} from "./routing.js";
 import {Time, count} from "./format.js";
 import {Link, serviceUrl, urlOf} from "./links.js";
 import {ErrorNotice, Title} from "./parts.js";
@@ -10,6 +10,7 @@ import {Search} from "./lists.js";
 const MAX_LINES = 5000;
 const BLOCK_LINES = 250;
 const TAIL_LINES = 500;
+const STACK_TAIL_LINES = 100;  // This applies to each task, and a stack has many.
 const RENDER_INTERVAL = 150;  // The minimum time between renders in milliseconds, at any log rate.
 
 export function Logs() {
@@ -46,11 +47,12 @@ function ServicePicker({service, onChange}) {
   </form>`;
 }
 
-// Follows the logs of a service, of one run of a job, or of the task `id`. `container` selects a sidecar.
-export function LogViewer({service, run, id, container}) {
+// Follows the logs of a stack, of a service, of one run of a job, or of the task `id`. `container` selects a sidecar.
+// `searchKey` is the query parameter of the searched text, for a page that has another search.
+export function LogViewer({stack, service, run, id, container, searchKey = "search"}) {
   const [values, change] = useQuery();
-  const source = id ? urlOf("task", id) : serviceUrl(service);
-  const path = `${source}/logs${query({follow: true, tail: TAIL_LINES, run, container})}`;
+  const source = stack ? `/stack-logs/${pathSegment(stack)}` : `${id ? urlOf("task", id) : serviceUrl(service)}/logs`;
+  const path = source + query({follow: true, notices: true, tail: stack ? STACK_TAIL_LINES : TAIL_LINES, run, container});
   const [blocks, setBlocks] = useState([]);
   const [ended, setEnded] = useState(null);
   const [following, setFollowing] = useState(true);
@@ -61,12 +63,12 @@ export function LogViewer({service, run, id, container}) {
   useLayoutEffect(() => {
     if (following && end.current) end.current.scrollTop = end.current.scrollHeight;
   });
-  const searchText = (values.search || "").toLowerCase();
+  const searchText = (values[searchKey] || "").toLowerCase();
   const fits = line => (!values.task || line.task === values.task) &&
     (!searchText || line.line.toLowerCase().includes(searchText));
   const all = blocks.flat();
-  const tasks = [...new Set(all.map(line => line.task).concat(values.task || []))].sort(byNumber);
-  const mixed = all.some(line => line.revision !== all[0].revision);
+  const tasks = [...new Set(all.map(line => line.task).concat(values.task))].filter(Boolean).sort(byNumber);
+  const mixed = hasMixedRevisions(all);
   const shown = all.reduce((sum, line) => sum + fits(line), 0);
   const isInterrupted = ended && (ended.error || !(run || id));  // The log of a run or a task ends with it.
   const scrolled = () => {
@@ -76,17 +78,17 @@ export function LogViewer({service, run, id, container}) {
   };
   return html`
     <div class="filters">
-      <${Search} label="Text" value=${values.search} onChange=${search => change({search})} />
+      <${Search} label="Text" value=${values[searchKey]} onChange=${text => change({[searchKey]: text})} />
       <label class="search"><span>Task</span>
         <select value=${values.task || ""} onChange=${event => change({task: event.target.value})}>
           <option value="">all</option>
           ${tasks.map(task => html`<option key=${task} value=${task}>${task}</option>`)}</select></label>
       <button type="button" aria-pressed=${following} onClick=${() => setFollowing(!following)}>Follow</button>
-      <button type="button" onClick=${() => save(service, all.filter(fits))}>Download</button>
+      <button type="button" onClick=${() => save(stack || service, all.filter(fits))}>Download</button>
       <span class="quiet" role="status">${count(shown, "line")}</span>
     </div>
     <div class="log" ref=${end} onScroll=${scrolled} tabindex="0" role="log" aria-live="off"
-      aria-label=${`Log of ${service}`}>
+      aria-label=${`Log of ${stack || service}`}>
       ${blocks.map(block => html`<${Block} key=${block[0].number} block=${block}
         filter=${`${values.task} ${mixed} ${searchText}`} fits=${fits} mixed=${mixed} />`)}
       ${!all.length && html`<p class="quiet">${ended ? "No log output." : "No log output yet."}</p>`}
@@ -95,7 +97,20 @@ export function LogViewer({service, run, id, container}) {
       <button type="button" onClick=${() => setAttempt(attempt + 1)}>Reconnect</button></p>`}`;
 }
 
+// Returns whether the lines of one service come from several revisions.
+function hasMixedRevisions(lines) {
+  const revisions = new Map();
+  return lines.some(({task, revision}) => {
+    const [service] = task.split(".", 1);
+    if (!revisions.has(service)) revisions.set(service, revision);
+    return revisions.get(service) !== revision;
+  });
+}
+
 const byNumber = (one, other) => one.localeCompare(other, "en", {numeric: true});
+
+// A notice of the manager has no task.
+const sourceOf = ({task, revision}, withRevision) => task && withRevision ? `${task} r${revision}` : task;
 
 // Full blocks are not re-rendered, so a busy log costs no more than a quiet one.
 class Block extends Component {
@@ -106,7 +121,7 @@ class Block extends Component {
   render({block, fits, mixed}) {
     return html`<div class="block">${block.filter(fits).map(line => html`
       <p key=${line.number} class=${line.stream}><${Time} at=${line.at} />${" "}
-        <b>${line.task}${mixed && ` r${line.revision}`}</b> <span>${line.line}</span></p>`)}</div>`;
+        <b>${sourceOf(line, mixed)}</b> <span>${line.line}</span></p>`)}</div>`;
   }
 }
 
@@ -130,7 +145,7 @@ function follow(path, setBlocks, setEnded) {
         if (!line) continue;
         const record = JSON.parse(line);
         if (record.error) throw new Error(record.message);
-        append(record);
+        append(record.notice ? {at: new Date().toISOString(), task: "", stream: "notice", line: record.notice} : record);
       }
       timer ??= setTimeout(flush, RENDER_INTERVAL);
     }
@@ -143,7 +158,7 @@ function follow(path, setBlocks, setEnded) {
 }
 
 function save(service, found) {
-  const text = found.map(line => `${line.at} ${line.task} r${line.revision} ${line.line}\n`);
+  const text = found.map(line => `${line.at} ${sourceOf(line, true)} ${line.line}\n`);
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob(text, {type: "text/plain"}));
   link.download = `${service}.log`;

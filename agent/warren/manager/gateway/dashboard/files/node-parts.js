@@ -8,6 +8,7 @@ import {Actions} from "./actions.js";
 const RUNTIME_DAYS_MAX = 60;
 const CONDITION_CLASSES = {ok: "good", failing: "bad"};
 const INVENTORY_NOTE = "If the inventory sets warren_node_availability for this host, site.yml resets it.";
+const MOVES_VOLUMES = "Each volume is copied to another node. Its tasks stop for the final copy, and then start there.";
 
 export const isActive = node => !node.availability || node.availability === "active";
 export const isUnreachable = node => node.state !== "ready" || Boolean(node.silent_since);
@@ -80,15 +81,25 @@ export function Runtime({runtime}) {
 // In a list, only the most likely action is offered.
 export function NodeActions({node, inList = false}) {
   const {name, availability} = node, object = urlOf("node", name);
-  const action = (text, description, done, variant) => ({
-    text, title: `${text} ${name}`, description: `${description} ${INVENTORY_NOTE}`, done, variant,
-    method: "ApplyNode", path: `${object}/${text.toLowerCase()}`, object, versioned: true,
+  const action = (text, description, done, properties) => ({
+    text, title: `${text} ${name}`, description: `${description} ${INVENTORY_NOTE}`, done,
+    method: "ApplyNode", path: `${object}/${text.toLowerCase()}`, object, versioned: true, ...properties,
   });
+  const option = {
+    name: "move_volumes", label: "Move local volumes", on: MOVES_VOLUMES,
+    off: `Without this, each task that uses one stops, and starts again when ${name} is activated. The data stays there.`,
+  };
   const actions = [
     !isActive(node) && action("Activate", `${name} accepts tasks again. Tasks that moved away do not return.`,
       "Node activated."),
     availability !== "drain" && action("Drain", `The tasks on ${name} move to other nodes, and it gets no new ones.`,
-      "Drain started.", "danger"),
+      "Drain started.", {variant: "danger", option}),
+    availability === "drain" && !node.move_volumes && action("Move volumes", "", "Moving the volumes.", {
+      title: `Move the local volumes of ${name}`, path: `${object}/drain`, body: {move_volumes: true},
+      description: "Each volume is copied to another node, where the tasks that wait for it start.",
+      emptyPlan: result => result.moving_volumes.length ? "The node's page shows the progress of each move."
+        : `No volume can move: ${name} has none, or their tasks can run on no other node.`,
+    }),
     availability !== "pause" && action("Pause", `${name} keeps its tasks, but gets no new ones.`, "Node paused."),
   ].filter(Boolean);
   return html`<${Actions} actions=${inList ? actions.slice(0, 1) : actions} quiet=${inList} />`;

@@ -1,5 +1,5 @@
 // Shared components. Preact renders all user-supplied content as text, never as HTML.
-import {createContext, html, useEffect, useRef} from "./preact.js";
+import {createContext, html, useEffect, useRef, useState} from "./preact.js";
 import {Time, humanize} from "./format.js";
 import {serviceUrl} from "./links.js";
 
@@ -20,6 +20,25 @@ export const statusClass = state =>
 export function State({of, as}) {
   return html`<span class=${`state ${as || statusClass(of)}`}>${humanize(of)}</span>`;
 }
+
+const DIGEST = /(@sha256:[0-9a-f]{64})\b/;
+export const shortDigest = digest => digest.replace("sha256:", "").slice(0, 12);
+
+// Shows a text in which the digests of images are abbreviated.
+export const WithDigests = ({text}) =>
+  (text || "").split(DIGEST).map((part, at) => at % 2 ? html`<${Digest} key=${at} of=${part.slice(1)} />` : part);
+
+// The full digest is ordinary text, so that it can be selected together with the image's name.
+function Digest({of}) {
+  const [isFull, setFull] = useState(false), text = useRef();
+  useEffect(() => text.current?.focus(), [isFull]);
+  if (isFull) return html`<span ref=${text} tabindex="-1" class="full-digest">@${of}</span>`;
+  return html`<button type="button" class="plain digest" title=${`Show the full digest, ${of}`}
+    onClick=${() => setFull(true)}>@${shortDigest(of)}</button>`;
+}
+
+export const Why = ({text}) => html`<span class="why"><${WithDigests} text=${text} /></span>`;
+export const ImageName = ({of}) => html`<code><${WithDigests} text=${of} /></code>`;
 
 export function Bar({share, label}) {
   const width = Math.max(0, Math.min(100, share));
@@ -50,7 +69,7 @@ export function Events({items, withService = true}) {
   return html`<ol class="events">${items.map(event => html`
     <li key=${`${event.index} ${event.at} ${event.message}`} class=${eventClass(event)}>
       <${Time} at=${event.at} />
-      <span class="said">${event.message}</span>
+      <span class="said"><${WithDigests} text=${event.message} /></span>
       ${withService && event.service && html`<a href=${serviceUrl(event.service)}>${event.service}</a>`}
     </li>`)}</ol>`;
 }

@@ -4,7 +4,7 @@ import {STATUS_INTERVAL, useRead} from "./live.js";
 import {query, useQuery} from "./routing.js";
 import {count, humanize, relativeTime} from "./format.js";
 import {urlOf} from "./links.js";
-import {State} from "./parts.js";
+import {State, WithDigests} from "./parts.js";
 import {Pagination, Search, Section} from "./lists.js";
 
 const ROWS = 20;
@@ -68,7 +68,7 @@ function Row({problem: {severity, kind, name, message, since}}) {
   return html`<li>
     <${State} of=${severity} as=${SEVERITY_CLASSES[severity]} />
     <a href=${pageOf(kind, name)}>${name && html`<span class="quiet">${humanize(kind)}</span> `}${name || humanize(kind)}</a>
-    <span class="reason">${message}</span>
+    <span class="reason"><${WithDigests} text=${message} /></span>
     ${since && html`<time class="quiet" datetime=${since} title=${new Date(since).toString()}>${relativeTime(since)}</time>`}
   </li>`;
 }

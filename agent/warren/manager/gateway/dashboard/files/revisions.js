@@ -3,7 +3,7 @@ import {html, useState} from "./preact.js";
 import {affects, useRead} from "./live.js";
 import {Time, count} from "./format.js";
 import {serviceUrl} from "./links.js";
-import {State} from "./parts.js";
+import {ImageName, State} from "./parts.js";
 import {DetailPage} from "./lists.js";
 import {RevisionChanges} from "./diff.js";
 import {RollBack} from "./service-actions.js";
@@ -34,7 +34,7 @@ function Revision({service, revision, previous, author, isExpanded}) {
       <strong>Revision ${revision.revision}</strong>
       ${revision.current && html`<${State} of="current" />`}
       <span class="quiet"><${Time} at=${revision.created_at} />${author && ` by ${author}`}</span>
-      <code>${revision.template.image}</code>
+      <${ImageName} of=${revision.template.image} />
       ${revision.tasks > 0 && html`<span class="quiet">${count(revision.tasks, "task")}</span>`}
       <${RollBack} service=${service} revision=${revision} />
     </div>

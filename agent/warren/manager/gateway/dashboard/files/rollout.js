@@ -3,7 +3,7 @@ import {html} from "./preact.js";
 import {affects, useRead} from "./live.js";
 import {Time} from "./format.js";
 import {Link, serviceUrl} from "./links.js";
-import {ErrorNotice, State, Title} from "./parts.js";
+import {ErrorNotice, ImageName, State, Title, Why} from "./parts.js";
 import {Facts, Section} from "./lists.js";
 import {RevisionChanges} from "./diff.js";
 import {RolloutActions} from "./service-actions.js";
@@ -18,7 +18,7 @@ export function Rollout({name}) {
   const {from_revision: from, to_revision: to} = rollout;
   return html`
     ${title}
-    <p class="headline"><${State} of=${rollout.state} /> <span class="why">${statusMessage(rollout)}</span>
+    <p class="headline"><${State} of=${rollout.state} /> <${Why} text=${statusMessage(rollout)} />
       ${rollout.until && html` <span class="quiet">until <${Time} at=${rollout.until} /></span>`}
       ${rollout.deadline && html` <span class="quiet">times out at <${Time} at=${rollout.deadline} /></span>`}</p>
     <${ErrorNotice} error=${error} data=${rollout} />
@@ -43,8 +43,8 @@ function PinnedClients({clients}) {
 function taskFacts(rollout) {
   const because = rollout.started_because && `: ${rollout.started_because}`;
   return [
-    ["New", html`${rollout.ready_new} of ${rollout.tasks_new} ready · <code>${rollout.image_after}</code>`],
-    ["Old", html`${rollout.ready_old} of ${rollout.tasks_old} ready · <code>${rollout.image_before}</code>`],
+    ["New", html`${rollout.ready_new} of ${rollout.tasks_new} ready · <${ImageName} of=${rollout.image_after} />`],
+    ["Old", html`${rollout.ready_old} of ${rollout.tasks_old} ready · <${ImageName} of=${rollout.image_before} />`],
     ["Serving", `${rollout.served} of ${rollout.replicas}, minimum ${rollout.min_healthy}`],
     ["Started", html`<${Time} at=${rollout.started_at} /> by ${rollout.started_by || "Warren"}${because}`],
   ];
@@ -53,7 +53,7 @@ function taskFacts(rollout) {
 function FailingTasks({tasks}) {
   return html`<${Section} title="Failing tasks"><ul class="troubles">${tasks.map(task => html`<li key=${task.id}>
     <p><${TaskLink} task=${task} />${task.node && html` on <${Link} kind="node" name=${task.node} />`}${" "}
-      <span class="why">${task.message}</span></p>
+      <${Why} text=${task.message} /></p>
     ${task.last_log && html`<pre>${task.last_log}</pre>`}</li>`)}</ul><//>`;
 }
 

@@ -2,13 +2,15 @@
 import {html} from "./preact.js";
 import {serviceUrl} from "./links.js";
 import {Actions} from "./actions.js";
+import {TerminalButton} from "./terminal-link.js";
 
 export const serviceObject = name => `${serviceUrl(name)}?summary=true`;
 
 export function ServiceActions({service}) {
   if (service.removing) return null;
   const hasHistory = service.revision > 1 || Boolean(service.rollout);
-  return html`<${Actions} actions=${[scale(service), restart(service), hasHistory && rollBack(service)]} />`;
+  return html`<${Actions} actions=${[scale(service), restart(service), hasHistory && rollBack(service)]}>
+    <${TerminalButton} service=${service.name} /><//>`;
 }
 
 // `revision` is an item of the service's history.

@@ -1,10 +1,10 @@
-// A service's page: its state, its tasks, its usage, its routes, its configuration and its revisions.
+// A service's page: its state, its tasks, its routes, its usage, its configuration and its revisions.
 import {html, useEffect} from "./preact.js";
 import {affects, useRead} from "./live.js";
 import {navigate, query} from "./routing.js";
 import {Time, count} from "./format.js";
 import {Link, serviceUrl, urlOf} from "./links.js";
-import {ErrorNotice, State} from "./parts.js";
+import {ErrorNotice, ImageName, State, WithDigests} from "./parts.js";
 import {DetailPage, Facts, Section, Table} from "./lists.js";
 import {UsageCharts} from "./charts.js";
 import {RevisionList} from "./revisions.js";
@@ -44,17 +44,17 @@ function ServiceDetails({service, concerns}) {
     ${status.warnings.map(text => html`<p key=${text} class="note">${text}</p>`)}
     ${rollout && !rollout.ended && html`<p class="note flow">
       <a href=${`${url}/rollout`}>A rollout is in progress</a><${State} of=${rollout.state} /></p>`}
-    <p class="facts"><code>${service.image}</code>
+    <p class="facts"><${ImageName} of=${service.image} />
       <a href=${`/logs${query({service: name})}`}>Logs</a>
       <a href=${`${url}/revisions`}>Revisions</a>
       ${rollout?.ended && html`<a href=${`${url}/rollout`}>Last rollout</a>`}
       ${service.proxy && html`<a href=${`/traffic${query({search: name})}`}>Traffic</a>`}</p>
     <${ServiceActions} service=${service} />
     ${!status.converged && html`<${UnreadyTasks} name=${name} concerns=${concerns} />`}
-    <${UsageCharts} service=${name} />
     <${Section} title="Tasks"><${TaskTable} service=${name} /><//>
-    ${service.autoscale && html`<${Autoscaling} service=${service} />`}
     <${Routes} key=${`routes ${service.version}`} name=${name} />
+    <${UsageCharts} service=${name} />
+    ${service.autoscale && html`<${Autoscaling} service=${service} />`}
     <${ServiceCalls} key=${`calls ${Boolean(service.proxy)}`} service=${service} />
     <${ServiceSpec} service=${service} />
     <${Section} title="Revisions">
@@ -70,7 +70,7 @@ function Headline({status}) {
   const [kind, text] = status.converged
     ? ["good", `converged: ${count(status.running + status.complete, "task")}`]
     : [status.failing ? "bad" : "busy", status.reason];
-  return html`<p class="headline"><span class=${`health ${kind}`}>${text}</span></p>`;
+  return html`<p class="headline"><span class=${`health ${kind}`}><${WithDigests} text=${text} /></span></p>`;
 }
 
 function UnreadyTasks({name, concerns}) {

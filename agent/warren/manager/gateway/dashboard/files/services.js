@@ -2,10 +2,11 @@
 import {html} from "./preact.js";
 import {affects} from "./live.js";
 import {query, useQuery} from "./routing.js";
-import {Link, serviceUrl} from "./links.js";
-import {Bar, State, failureMessage} from "./parts.js";
+import {AppLink, Link, serviceUrl} from "./links.js";
+import {Bar, ImageName, State, WithDigests, failureMessage} from "./parts.js";
 import {ListPage, RadioGroup} from "./lists.js";
 
+const URLS_SHOWN = 2;
 const CHOICES = [["", "all"], ["unwell", "not converged"], ["failed", "failed jobs"]];
 const FILTERS = {unwell: {"status.converged": false}, failed: {"status.last_run.state": "failed"}};
 
@@ -16,7 +17,7 @@ export function Services() {
     ${values.stack && html`<button type="button" onClick=${() => change({stack: ""})}>Stack ${values.stack} ×</button>`}`;
   return html`<${ListPage} title="Services" noun="service" path="/services" searchLabel="Name, image or reason"
     params=${{short: true, stale: true, stack: values.stack, ...FILTERS[values.show]}} filters=${filters}
-    concerns=${each => affects(each, "services") || affects(each, "nodes")} columns=${COLUMNS}
+    concerns=${each => ["services", "nodes", "routes"].some(kind => affects(each, kind))} columns=${COLUMNS}
     empty=${html`No services yet. Create one with <code>deploy-service.yml</code> or <code>warren service create</code>.`} />`;
 }
 
@@ -45,13 +46,20 @@ function Status({row}) {
   const state = row.rollout
     ? html`<a href=${`${serviceUrl(row.name)}/rollout`}><${State} of=${row.rollout.state} as="busy" /></a>`
     : html`<${State} of=${row.failing ? "failing" : "not converged"} as=${row.failing ? "bad" : "busy"} />`;
-  return html`${state} <span class="why after-state">${row.reason}</span>`;
+  return html`${state} <span class="why after-state"><${WithDigests} text=${row.reason} /></span>`;
+}
+
+function Routes({row: {name, urls}}) {
+  const more = urls.length - URLS_SHOWN;
+  return html`${urls.slice(0, URLS_SHOWN).map(url => html`<div><${AppLink} url=${url} /></div>`)}
+    ${more > 0 && html`<a class="quiet" href=${`/routes${query({service: name})}`}>and ${more} more</a>`}`;
 }
 
 const COLUMNS = [
   ["Service", row => html`<${Name} row=${row} />`],
   ["Tasks", row => html`<${Tasks} row=${row} />`],
   ["State", row => html`<${Status} row=${row} />`],
-  ["Image", row => html`<code>${row.image}</code>`],
+  ["Image", row => html`<${ImageName} of=${row.image} />`],
+  ["Routes", row => html`<${Routes} row=${row} />`],
   ["Ports", row => row.ports.join(", ")],
 ];

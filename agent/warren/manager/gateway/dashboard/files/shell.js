@@ -8,6 +8,7 @@ import {SessionContext, Title} from "./parts.js";
 // The manager writes this table into the page, from views.py.
 const VIEWS = JSON.parse(document.getElementById("views").textContent).map(view =>
   ({...view, pattern: new RegExp(`^${view.path.replace(/\{(\w+)\}/g, "(?<$1>[^/]+)")}$`)}));
+const SHOWS_ALL = "menu-shows-all";
 const modules = new Map();
 let focusesHeading = false;
 
@@ -98,11 +99,32 @@ function Router() {
   return html`<${Title} of="Page not found" /><p><a href="/">Overview</a></p>`;
 }
 
+// Returns whether the menu lists the pages of unused features too. The browser remembers the choice, if it may.
+function useShowsAll() {
+  const remember = action => {
+    try {
+      return action(localStorage);
+    } catch {
+      return null;
+    }
+  };
+  const [showsAll, set] = useState(() => remember(storage => storage.getItem(SHOWS_ALL)) === "true");
+  return [showsAll, value => {
+    set(value);
+    remember(storage => storage.setItem(SHOWS_ALL, value));
+  }];
+}
+
 function Menu({isOpen, onFollow}) {
   const {path} = useContext(LocationContext);
   const who = useContext(SessionContext);
-  const entries = VIEWS.filter(view => view.menu && (!view.reads || who.methods.includes(view.reads)));
+  const [showsAll, setShowsAll] = useShowsAll();
+  const {data, error} = useRead("/used-features?stale=true", change => affects(change, "used_features"));
   const isActive = to => path === to || (to !== "/" && path.startsWith(`${to}/`));
+  // Without an answer, no page must become hard to find.
+  const isUsed = view => !view.feature || (data ? data.features.includes(view.feature) : Boolean(error));
+  const allowed = VIEWS.filter(view => view.menu && (!view.reads || who.methods.includes(view.reads)));
+  const entries = allowed.filter(view => showsAll || isUsed(view) || isActive(view.path));
   const link = view => html`<li key=${view.path}>
     <a href=${view.path} aria-current=${isActive(view.path) ? "page" : null} onClick=${onFollow}>${view.menu}</a></li>`;
   const groups = [...new Set(entries.map(view => view.group))];
@@ -110,7 +132,9 @@ function Menu({isOpen, onFollow}) {
     <div key=${group}>
       ${group && html`<p aria-hidden="true">${group}</p>`}
       <ul aria-label=${group || null}>${entries.filter(view => view.group === group).map(link)}</ul>
-    </div>`)}</nav>`;
+    </div>`)}
+    ${data && !allowed.every(isUsed) && html`<button type="button" class="plain" onClick=${() => setShowsAll(!showsAll)}>
+      ${showsAll ? "Hide unused pages" : "Show all pages"}</button>`}</nav>`;
 }
 
 function ConnectionStatus({manager, isPaused}) {

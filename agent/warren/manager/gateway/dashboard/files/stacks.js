@@ -1,15 +1,19 @@
-// The list of stacks, and a stack's page with its objects.
-import {html} from "./preact.js";
-import {affects, useRead} from "./live.js";
+// The list of stacks, and a stack's page with its URLs, its objects and its logs.
+import {html, useState} from "./preact.js";
+import {STATUS_INTERVAL, affects, useRead} from "./live.js";
 import {pathSegment, query, useQuery} from "./routing.js";
 import {count, humanize} from "./format.js";
-import {Link, urlOf} from "./links.js";
-import {Bar, ErrorNotice, State, failureMessage} from "./parts.js";
+import {AppLink, Link, urlOf} from "./links.js";
+import {Bar, ErrorNotice, ImageName, State, Why, failureMessage} from "./parts.js";
 import {DetailPage, Facts, ListPage, Pagination, RadioGroup, Search, Section, Table, pageParams} from "./lists.js";
 import {UsageCharts} from "./charts.js";
+import {certificateState} from "./certificates.js";
+import {Reasons, distance, quiet} from "./resource-parts.js";
+import {LogViewer} from "./logs.js";
 
 const HEALTH_CLASSES = {healthy: "good", converging: "busy", failing: "bad"};
-const NEVER_IN_STACKS = ["index", "cluster", "leases", "peerings", "rankings"];
+const NEVER_IN_STACKS = ["index", "cluster", "leases", "peerings", "rankings", "used_features"];
+const URLS_SHOWN = 20;
 
 const affectsServices = change => affects(change, "services");
 const affectsObjects = change =>
@@ -27,7 +31,7 @@ function ReadyTasks({of: {ready, desired}}) {
 function FirstProblem({stack}) {
   const [first] = stack.problems, others = stack.problem_count - 1;
   const more = others > 0 ? ` (and ${others} more)` : "";
-  return first && html`<span class="why">${first.service}: ${first.reason}${more}</span>`;
+  return first && html`<${Why} text=${`${first.service}: ${first.reason}${more}`} />`;
 }
 
 const STACK_COLUMNS = [
@@ -64,10 +68,37 @@ function StackDetails({stack}) {
     ]} />
     ${stack.problems.length > 0 && html`<${Section} title="Problems">
       <ul class="rows">${stack.problems.map(each => html`<li key=${each.service}>
-        <${Link} kind="service" name=${each.service} /><span class="why">${each.reason}</span></li>`)}</ul>
+        <${Link} kind="service" name=${each.service} /><${Why} text=${each.reason} /></li>`)}</ul>
       ${others > 0 && html`<p class="quiet">And ${others} more.</p>`}<//>`}
+    <${Urls} stack=${stack.name} />
     <${Section} title="Objects"><${Objects} stack=${stack.name} /><//>
-    ${stack.services + stack.jobs > 0 && html`<${UsageCharts} stack=${stack.name} />`}`;
+    ${stack.services + stack.jobs > 0 && html`
+      <${Section} title="Logs"><div class="short-log"><${LogViewer} stack=${stack.name} searchKey="text" /></div><//>
+      <${UsageCharts} stack=${stack.name} />`}`;
+}
+
+function Certificate({of: {certificate: state, expires_at}}) {
+  return html`${certificateState({state, expires_at})}${expires_at && quiet(html`, expiry ${distance(expires_at)}`)}`;
+}
+
+const URL_COLUMNS = [
+  ["URL", row => html`<${AppLink} url=${row.url} /><${Reasons} of=${row.problems} />`],
+  ["Service", row => html`<${Link} kind="service" name=${row.service} />`],
+  ["Through", row => row.route ? html`<${Link} kind="route" name=${row.route}>route<//>` : "published port"],
+  ["Certificate", row => row.certificate && html`<${Certificate} of=${row} />`],
+];
+
+// Certificates and the problems of ingress nodes cause no change event, so this also polls.
+function Urls({stack}) {
+  const {data, error} = useRead(`/stack-urls/${pathSegment(stack)}?stale=true`, affectsObjects, STATUS_INTERVAL);
+  const [showsAll, setShowsAll] = useState(false);
+  const urls = data?.urls || [];
+  return html`<${Section} title="URLs">
+    <${ErrorNotice} error=${error} data=${data} />
+    ${data && html`<${Table} label="URLs" rows=${showsAll ? urls : urls.slice(0, URLS_SHOWN)} columns=${URL_COLUMNS}
+      keyOf=${row => urls.indexOf(row)} empty="No route or published port leads to this stack." />`}
+    ${urls.length > URLS_SHOWN && html`<p><button type="button" aria-pressed=${showsAll}
+      onClick=${() => setShowsAll(!showsAll)}>Show all ${urls.length}</button></p>`}<//>`;
 }
 
 function WorkloadState({of}) {
@@ -82,7 +113,7 @@ const OBJECT_COLUMNS = [
   ["Kind", row => humanize(row.kind)],
   ["State", row => row.summary && html`<${WorkloadState} of=${row.summary} />`],
   ["Tasks", row => row.kind === "service" && html`<${ReadyTasks} of=${tasksOf(row.summary)} />`],
-  ["Image", row => row.summary && html`<code>${row.summary.image}</code>`],
+  ["Image", row => row.summary && html`<${ImageName} of=${row.summary.image} />`],
   ["Owner", row => row.owner],
 ];
 

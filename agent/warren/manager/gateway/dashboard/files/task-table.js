@@ -4,8 +4,9 @@ import {affects, useRead} from "./live.js";
 import {query, useQuery} from "./routing.js";
 import {Time, count} from "./format.js";
 import {Link} from "./links.js";
-import {ErrorNotice, State} from "./parts.js";
+import {ErrorNotice, State, Why} from "./parts.js";
 import {PAGE_SIZE, Pagination, RadioGroup, Search, Table} from "./lists.js";
+import {TerminalLink} from "./terminal-link.js";
 
 const SELECTIONS = {"": {ended: false}, unready: {unready: true}, ended: {ended: true}, all: {}};
 const CHOICES = [["", "current"], ["unready", "not ready"], ["ended", "ended"], ["all", "all"]];
@@ -36,12 +37,15 @@ export const TaskNode = ({task}) =>
 
 const COLUMNS = [
   ["Task", task => html`<${TaskLink} task=${task} />`],
-  ["State", task => html`<${TaskState} task=${task} /> <span class="why">${taskReason(task)}</span>`],
+  ["State", task => html`<${TaskState} task=${task} /> <${Why} text=${taskReason(task)} />`],
   ["Service", task => html`<${Link} kind="service" name=${task.service} />`],
   ["Node", task => html`<${TaskNode} task=${task} />`],
   ["Revision", task => task.revision],
   ["Address", task => task.address],
   ["Since", task => html`<${Time} at=${task.since} />`],
+  ["Open", task => task.node && html`<span class="flow">
+    <a href=${`/logs${query({service: task.service, id: task.id})}`}>Logs</a>
+    <${TerminalLink} task=${task} text="Terminal" /></span>`],
 ];
 
 // Shows the tasks of a service or of a node. The page of all tasks passes its further filters as `children`.
@@ -73,6 +77,6 @@ export function TaskTable({service, node, state, children}) {
 export function TaskProblems({tasks}) {
   return html`<ul class="troubles">${tasks.map(task => html`<li key=${task.id}>
     <p><${TaskLink} task=${task} /> <${TaskState} task=${task} />
-      ${task.node && html` on <${TaskNode} task=${task} />`} <span class="why">${taskReason(task)}</span></p>
+      ${task.node && html` on <${TaskNode} task=${task} />`} <${Why} text=${taskReason(task)} /></p>
     ${task.last_log && html`<pre>${task.last_log}</pre>`}</li>`)}</ul>`;
 }

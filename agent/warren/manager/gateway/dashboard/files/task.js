@@ -4,6 +4,7 @@ import {affects} from "./live.js";
 import {query} from "./routing.js";
 import {Time, count} from "./format.js";
 import {Link, serviceUrl, urlOf} from "./links.js";
+import {Why} from "./parts.js";
 import {DetailPage, Facts, Section} from "./lists.js";
 import {UsageCharts} from "./charts.js";
 import {Containers, Files, Mounts, healthCheckText} from "./containers.js";
@@ -24,7 +25,7 @@ function TaskDetails({task}) {
   const {template} = task;
   const logsUrl = container => `/logs${query({service: task.service, id: task.id, container})}`;
   return html`
-    <p class="headline"><${TaskState} task=${task} /> <span class="why">${taskReason(task)}</span></p>
+    <p class="headline"><${TaskState} task=${task} /> <${Why} text=${taskReason(task)} /></p>
     ${task.last_log && html`<pre class="last-log" aria-label="Last log line before the failure">${task.last_log}</pre>`}
     ${task.node && html`<p class="facts"><a href=${logsUrl()}>Logs</a><${TerminalLink} task=${task} /></p>`}
     <${TaskActions} task=${task} />

@@ -4,9 +4,9 @@ import {affects, useRead, useVisible} from "./live.js";
 import {layout} from "./layout.js";
 import {query, useQuery} from "./routing.js";
 import {count} from "./format.js";
-import {serviceUrl} from "./links.js";
+import {Links, serviceUrl} from "./links.js";
 import {ErrorNotice, State, Title} from "./parts.js";
-import {PAGE_SIZE, Pagination, RadioGroup, Search, Table, pageParams} from "./lists.js";
+import {Facts, PAGE_SIZE, Pagination, RadioGroup, Search, Section, Table, pageParams} from "./lists.js";
 
 const MIN_SCALE = 0.85;  // A graph that does not fit at this scale scrolls.
 const WINDOW = 2000;       // The manager measures for this long before it responds.
@@ -65,13 +65,23 @@ export function ServiceCalls({service}) {
   const {name, proxy} = service;
   const {data, error} = useTraffic(name, Boolean(proxy));
   const pairs = data?.pairs || [];
+  const callers = pairs.filter(pair => pair.callee === name);
+  const callees = pairs.filter(pair => pair.caller === name && pair.callee !== name);
+  // Without a proxy on either side, the tables would have no numbers.
+  if (!proxy && pairs.length && pairs.every(pair => pair.security === "plaintext" && pair.calls_per_second === null)) {
+    const links = (rows, side) =>
+      rows.length > 0 && html`<${Links} kind="service" names=${[...new Set(rows.map(pair => pair[side]))]} />`;
+    return html`<${Section} title="Allowed calls">
+      <${Facts} of=${[["From", links(callers, "caller")], ["To", links(callees, "callee")]]} />
+      <${Problems} problems=${data.problems} /><//>`;
+  }
   const section = (title, rows, first) => rows.length > 0 && html`<section class="calls"><h2>${title}</h2>
     <${Table} label=${title} rows=${rows.slice(0, PAGE_SIZE)} keyOf=${keyOf} columns=${[first, ...COLUMNS]} />
     ${rows.length > PAGE_SIZE && html`<p><a href=${`/traffic${query({search: name})}`}>All ${count(rows.length, "pair")}</a></p>`}
   </section>`;
   return html`
-    ${section("Callers", pairs.filter(pair => pair.callee === name), CALLER)}
-    ${section("Callees", pairs.filter(pair => pair.caller === name && pair.callee !== name), CALLEE)}
+    ${section("Callers", callers, CALLER)}
+    ${section("Callees", callees, CALLEE)}
     ${data && html`<${Problems} problems=${data.problems} />`}
     ${proxy && html`<${ErrorNotice} error=${error} data=${data} />`}`;
 }
