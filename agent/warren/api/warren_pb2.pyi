@@ -3171,6 +3171,8 @@ class Service(_message.Message):
     PROVENANCE_FIELD_NUMBER: _builtins.int
     LAST_SCALING_FIELD_NUMBER: _builtins.int
     AUTOSCALE_PROBLEM_FIELD_NUMBER: _builtins.int
+    STOPPED_FIELD_NUMBER: _builtins.int
+    STARTED_AT_FIELD_NUMBER: _builtins.int
     version: _builtins.int
     revision: _builtins.int
     removing: _builtins.bool
@@ -3178,6 +3180,7 @@ class Service(_message.Message):
     last_revision: _builtins.int
     last_run: _builtins.int
     autoscale_problem: _builtins.str
+    stopped: _builtins.bool
     @_builtins.property
     def spec(self) -> Global___ServiceSpec: ...
     @_builtins.property
@@ -3196,6 +3199,8 @@ class Service(_message.Message):
     def provenance(self) -> Global___Provenance: ...
     @_builtins.property
     def last_scaling(self) -> Global___ScalingStep: ...
+    @_builtins.property
+    def started_at(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
         self,
         *,
@@ -3215,10 +3220,12 @@ class Service(_message.Message):
         provenance: Global___Provenance | None = ...,
         last_scaling: Global___ScalingStep | None = ...,
         autoscale_problem: _builtins.str = ...,
+        stopped: _builtins.bool = ...,
+        started_at: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_last_scaling", b"_last_scaling", "_provenance", b"_provenance", "calendar", b"calendar", "created_at", b"created_at", "last_scaling", b"last_scaling", "provenance", b"provenance", "spec", b"spec", "updated_at", b"updated_at"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_last_scaling", b"_last_scaling", "_provenance", b"_provenance", "_started_at", b"_started_at", "calendar", b"calendar", "created_at", b"created_at", "last_scaling", b"last_scaling", "provenance", b"provenance", "spec", b"spec", "started_at", b"started_at", "updated_at", b"updated_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_last_scaling", b"_last_scaling", "_provenance", b"_provenance", "autoscale_problem", b"autoscale_problem", "calendar", b"calendar", "created_at", b"created_at", "last_revision", b"last_revision", "last_run", b"last_run", "last_scaling", b"last_scaling", "provenance", b"provenance", "removing", b"removing", "revision", b"revision", "revisions", b"revisions", "rollouts", b"rollouts", "runs", b"runs", "spec", b"spec", "updated_at", b"updated_at", "version", b"version", "vip", b"vip"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_last_scaling", b"_last_scaling", "_provenance", b"_provenance", "_started_at", b"_started_at", "autoscale_problem", b"autoscale_problem", "calendar", b"calendar", "created_at", b"created_at", "last_revision", b"last_revision", "last_run", b"last_run", "last_scaling", b"last_scaling", "provenance", b"provenance", "removing", b"removing", "revision", b"revision", "revisions", b"revisions", "rollouts", b"rollouts", "runs", b"runs", "spec", b"spec", "started_at", b"started_at", "stopped", b"stopped", "updated_at", b"updated_at", "version", b"version", "vip", b"vip"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__calendar: _TypeAlias = _typing.Literal["calendar"]  # noqa: Y015
     _WhichOneofArgType__calendar: _TypeAlias = _typing.Literal["_calendar", b"_calendar"]  # noqa: Y015
@@ -3226,12 +3233,16 @@ class Service(_message.Message):
     _WhichOneofArgType__last_scaling: _TypeAlias = _typing.Literal["_last_scaling", b"_last_scaling"]  # noqa: Y015
     _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
     _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
+    _WhichOneofReturnType__started_at: _TypeAlias = _typing.Literal["started_at"]  # noqa: Y015
+    _WhichOneofArgType__started_at: _TypeAlias = _typing.Literal["_started_at", b"_started_at"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__calendar) -> _WhichOneofReturnType__calendar | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__last_scaling) -> _WhichOneofReturnType__last_scaling | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__started_at) -> _WhichOneofReturnType__started_at | None: ...
 
 Global___Service: _TypeAlias = Service  # noqa: Y015
 
@@ -8941,6 +8952,71 @@ class ReplaceTask(_message.Message):
 Global___ReplaceTask: _TypeAlias = ReplaceTask  # noqa: Y015
 
 @_typing.final
+class SetStopTimeout(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        timeout: _duration_pb2.Duration | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "timeout", b"timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetStopTimeout: _TypeAlias = SetStopTimeout  # noqa: Y015
+
+@_typing.final
+class StopService(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___StopService: _TypeAlias = StopService  # noqa: Y015
+
+@_typing.final
+class StartService(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    NOW_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    @_builtins.property
+    def now(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        now: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "now", b"now"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___StartService: _TypeAlias = StartService  # noqa: Y015
+
+@_typing.final
 class QueueRestart(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -10233,6 +10309,9 @@ class Command(_message.Message):
     SET_HELD_PORTS_FIELD_NUMBER: _builtins.int
     REPLACE_TASK_FIELD_NUMBER: _builtins.int
     QUEUE_RESTART_FIELD_NUMBER: _builtins.int
+    STOP_SERVICE_FIELD_NUMBER: _builtins.int
+    START_SERVICE_FIELD_NUMBER: _builtins.int
+    SET_STOP_TIMEOUT_FIELD_NUMBER: _builtins.int
     ATTACH_IMAGE_VOLUMES_FIELD_NUMBER: _builtins.int
     PUT_IMAGE_TAG_FIELD_NUMBER: _builtins.int
     START_ROLLOUT_FIELD_NUMBER: _builtins.int
@@ -10368,6 +10447,12 @@ class Command(_message.Message):
     def replace_task(self) -> Global___ReplaceTask: ...
     @_builtins.property
     def queue_restart(self) -> Global___QueueRestart: ...
+    @_builtins.property
+    def stop_service(self) -> Global___StopService: ...
+    @_builtins.property
+    def start_service(self) -> Global___StartService: ...
+    @_builtins.property
+    def set_stop_timeout(self) -> Global___SetStopTimeout: ...
     @_builtins.property
     def attach_image_volumes(self) -> Global___AttachImageVolumes: ...
     @_builtins.property
@@ -10554,6 +10639,9 @@ class Command(_message.Message):
         set_held_ports: Global___SetHeldPorts | None = ...,
         replace_task: Global___ReplaceTask | None = ...,
         queue_restart: Global___QueueRestart | None = ...,
+        stop_service: Global___StopService | None = ...,
+        start_service: Global___StartService | None = ...,
+        set_stop_timeout: Global___SetStopTimeout | None = ...,
         attach_image_volumes: Global___AttachImageVolumes | None = ...,
         put_image_tag: Global___PutImageTag | None = ...,
         start_rollout: Global___StartRollout | None = ...,
@@ -10632,11 +10720,11 @@ class Command(_message.Message):
         set_file_import: Global___SetFileImport | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "queue_restart", "attach_image_volumes", "put_image_tag", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "set_volume_data", "hold_volume", "resume_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_import", "remove_import", "put_custom_resource_definition", "remove_custom_resource_definition", "put_custom_resource", "remove_custom_resource", "set_custom_resource_status", "finish_custom_resource_deletion", "put_ranking", "expire_ranking", "remove_ranking", "put_admission_policy", "remove_admission_policy", "set_webhook_problem", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "forget_peer", "set_file_import", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "queue_restart", "stop_service", "start_service", "set_stop_timeout", "attach_image_volumes", "put_image_tag", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "set_volume_data", "hold_volume", "resume_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_import", "remove_import", "put_custom_resource_definition", "remove_custom_resource_definition", "put_custom_resource", "remove_custom_resource", "set_custom_resource_status", "finish_custom_resource_deletion", "put_ranking", "expire_ranking", "remove_ranking", "put_admission_policy", "remove_admission_policy", "set_webhook_problem", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "forget_peer", "set_file_import", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -20592,6 +20680,115 @@ class ServiceRestarted(_message.Message):
 Global___ServiceRestarted: _TypeAlias = ServiceRestarted  # noqa: Y015
 
 @_typing.final
+class StopServiceRequest(_message.Message):
+    """Stops or starts one service, or all services of a stack, without changing their specs."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    STACK_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    stack: _builtins.str
+    dry_run: _builtins.bool
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        stack: _builtins.str = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "service", b"service", "stack", b"stack"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___StopServiceRequest: _TypeAlias = StopServiceRequest  # noqa: Y015
+
+@_typing.final
+class StartServiceRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    STACK_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    stack: _builtins.str
+    dry_run: _builtins.bool
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        stack: _builtins.str = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "service", b"service", "stack", b"stack"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___StartServiceRequest: _TypeAlias = StartServiceRequest  # noqa: Y015
+
+@_typing.final
+class SetStopTimeoutRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    TIMEOUT_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    dry_run: _builtins.bool
+    @_builtins.property
+    def timeout(self) -> _duration_pb2.Duration: ...
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        timeout: _duration_pb2.Duration | None = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["timeout", b"timeout"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "service", b"service", "timeout", b"timeout"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetStopTimeoutRequest: _TypeAlias = SetStopTimeoutRequest  # noqa: Y015
+
+@_typing.final
+class ServicesActed(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: _builtins.int
+    SERVICES_FIELD_NUMBER: _builtins.int
+    PLAN_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    @_builtins.property
+    def services(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """The services that the call has stopped or started."""
+
+    @_builtins.property
+    def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """Only in a dry run."""
+
+    def __init__(
+        self,
+        *,
+        changed: _builtins.bool = ...,
+        services: _abc.Iterable[_builtins.str] | None = ...,
+        plan: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "plan", b"plan", "services", b"services"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ServicesActed: _TypeAlias = ServicesActed  # noqa: Y015
+
+@_typing.final
 class ExecRequest(_message.Message):
     """Runs a command in a running task and waits for it to exit."""
 
@@ -20696,6 +20893,9 @@ class ExecStart(_message.Message):
     COPY_FIELD_NUMBER: _builtins.int
     UPLOAD_FIELD_NUMBER: _builtins.int
     ACCEPTS_COMPRESSED_FIELD_NUMBER: _builtins.int
+    ENV_FIELD_NUMBER: _builtins.int
+    WORKING_DIR_FIELD_NUMBER: _builtins.int
+    DETACH_FIELD_NUMBER: _builtins.int
     task: _builtins.str
     """See ExecRequest."""
     input: _builtins.bool
@@ -20704,6 +20904,10 @@ class ExecStart(_message.Message):
     """See ExecRequest."""
     accepts_compressed: _builtins.bool
     """The caller can read compressed output."""
+    working_dir: _builtins.str
+    """The default is the container's."""
+    detach: _builtins.bool
+    """The stream ends once the command has started."""
     @_builtins.property
     def command(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -20722,6 +20926,10 @@ class ExecStart(_message.Message):
     def upload(self) -> Global___BlobUpload:
         """If set, the input is a blob for the node to store."""
 
+    @_builtins.property
+    def env(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """NAME=VALUE, in addition to the container's variables."""
+
     def __init__(
         self,
         *,
@@ -20734,10 +20942,13 @@ class ExecStart(_message.Message):
         copy: Global___CopyStart | None = ...,
         upload: Global___BlobUpload | None = ...,
         accepts_compressed: _builtins.bool = ...,
+        env: _abc.Iterable[_builtins.str] | None = ...,
+        working_dir: _builtins.str = ...,
+        detach: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "_upload", b"_upload", "copy", b"copy", "terminal", b"terminal", "timeout", b"timeout", "upload", b"upload"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "_upload", b"_upload", "accepts_compressed", b"accepts_compressed", "command", b"command", "copy", b"copy", "input", b"input", "task", b"task", "terminal", b"terminal", "timeout", b"timeout", "upload", b"upload", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "_upload", b"_upload", "accepts_compressed", b"accepts_compressed", "command", b"command", "copy", b"copy", "detach", b"detach", "env", b"env", "input", b"input", "task", b"task", "terminal", b"terminal", "timeout", b"timeout", "upload", b"upload", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__copy: _TypeAlias = _typing.Literal["copy"]  # noqa: Y015
     _WhichOneofArgType__copy: _TypeAlias = _typing.Literal["_copy", b"_copy"]  # noqa: Y015

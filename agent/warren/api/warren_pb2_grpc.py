@@ -109,6 +109,21 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.RestartServiceRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ServiceRestarted.FromString,
                 _registered_method=True)
+        self.StopService = channel.unary_unary(
+                '/warren.v1.Control/StopService',
+                request_serializer=warren_dot_api_dot_warren__pb2.StopServiceRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ServicesActed.FromString,
+                _registered_method=True)
+        self.StartService = channel.unary_unary(
+                '/warren.v1.Control/StartService',
+                request_serializer=warren_dot_api_dot_warren__pb2.StartServiceRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ServicesActed.FromString,
+                _registered_method=True)
+        self.SetStopTimeout = channel.unary_unary(
+                '/warren.v1.Control/SetStopTimeout',
+                request_serializer=warren_dot_api_dot_warren__pb2.SetStopTimeoutRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ServicesActed.FromString,
+                _registered_method=True)
         self.RunJob = channel.unary_unary(
                 '/warren.v1.Control/RunJob',
                 request_serializer=warren_dot_api_dot_warren__pb2.RunJobRequest.SerializeToString,
@@ -464,6 +479,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
                 _registered_method=True)
+        self.ResolveImage = channel.unary_unary(
+                '/warren.v1.Control/ResolveImage',
+                request_serializer=warren_dot_api_dot_warren__pb2.ResolveImageRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ResolvedImage.FromString,
+                _registered_method=True)
         self.GetPushedImage = channel.unary_unary(
                 '/warren.v1.Control/GetPushedImage',
                 request_serializer=warren_dot_api_dot_warren__pb2.GetPushedImageRequest.SerializeToString,
@@ -788,6 +808,27 @@ class ControlServicer:
 
     def RestartService(self, request, context):
         """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def StopService(self, request, context):
+        """Stops the tasks, those of dependent services first. The spec and the volumes stay.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def StartService(self, request, context):
+        """Reverses StopService, and replaces the tasks that have exited.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def SetStopTimeout(self, request, context):
+        """Overrides stop_grace_period for the current tasks of a service. Later tasks use the spec.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -1223,6 +1264,13 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ResolveImage(self, request, context):
+        """Returns the digest and the settings of the image that a stack runs under a name.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetPushedImage(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -1587,6 +1635,21 @@ def add_ControlServicer_to_server(servicer, server):
                     request_deserializer=warren_dot_api_dot_warren__pb2.RestartServiceRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ServiceRestarted.SerializeToString,
             ),
+            'StopService': grpc.unary_unary_rpc_method_handler(
+                    servicer.StopService,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.StopServiceRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ServicesActed.SerializeToString,
+            ),
+            'StartService': grpc.unary_unary_rpc_method_handler(
+                    servicer.StartService,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.StartServiceRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ServicesActed.SerializeToString,
+            ),
+            'SetStopTimeout': grpc.unary_unary_rpc_method_handler(
+                    servicer.SetStopTimeout,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.SetStopTimeoutRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ServicesActed.SerializeToString,
+            ),
             'RunJob': grpc.unary_unary_rpc_method_handler(
                     servicer.RunJob,
                     request_deserializer=warren_dot_api_dot_warren__pb2.RunJobRequest.FromString,
@@ -1941,6 +2004,11 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.UploadBlob,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
+            ),
+            'ResolveImage': grpc.unary_unary_rpc_method_handler(
+                    servicer.ResolveImage,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ResolveImageRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ResolvedImage.SerializeToString,
             ),
             'GetPushedImage': grpc.unary_unary_rpc_method_handler(
                     servicer.GetPushedImage,
@@ -2578,6 +2646,87 @@ class Control:
             '/warren.v1.Control/RestartService',
             warren_dot_api_dot_warren__pb2.RestartServiceRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.ServiceRestarted.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def StopService(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/StopService',
+            warren_dot_api_dot_warren__pb2.StopServiceRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ServicesActed.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def StartService(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/StartService',
+            warren_dot_api_dot_warren__pb2.StartServiceRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ServicesActed.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SetStopTimeout(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/SetStopTimeout',
+            warren_dot_api_dot_warren__pb2.SetStopTimeoutRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ServicesActed.FromString,
             options,
             channel_credentials,
             insecure,
@@ -4495,6 +4644,33 @@ class Control:
             '/warren.v1.Control/UploadBlob',
             warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
             warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ResolveImage(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ResolveImage',
+            warren_dot_api_dot_warren__pb2.ResolveImageRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ResolvedImage.FromString,
             options,
             channel_credentials,
             insecure,

@@ -53,6 +53,12 @@ class ControlStub:
     AbortRollout: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]
     RollBackService: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]
     RestartService: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RestartServiceRequest, _warren_pb2.ServiceRestarted]
+    StopService: _grpc.UnaryUnaryMultiCallable[_warren_pb2.StopServiceRequest, _warren_pb2.ServicesActed]
+    """Stops the tasks, those of dependent services first. The spec and the volumes stay."""
+    StartService: _grpc.UnaryUnaryMultiCallable[_warren_pb2.StartServiceRequest, _warren_pb2.ServicesActed]
+    """Reverses StopService, and replaces the tasks that have exited."""
+    SetStopTimeout: _grpc.UnaryUnaryMultiCallable[_warren_pb2.SetStopTimeoutRequest, _warren_pb2.ServicesActed]
+    """Overrides stop_grace_period for the current tasks of a service. Later tasks use the spec."""
     RunJob: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RunJobRequest, _warren_pb2.RunActed]
     CancelRun: _grpc.UnaryUnaryMultiCallable[_warren_pb2.CancelRunRequest, _warren_pb2.RunActed]
     GetRun: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetRunRequest, _warren_pb2.RunView]
@@ -130,6 +136,8 @@ class ControlStub:
     lacks. The caller sends each of them with UploadBlob, and calls PushImage again.
     """
     UploadBlob: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
+    ResolveImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ResolveImageRequest, _warren_pb2.ResolvedImage]
+    """Returns the digest and the settings of the image that a stack runs under a name."""
     GetPushedImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetPushedImageRequest, _warren_pb2.PushedImageView]
     ListPushedImages: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListPushedImagesRequest, _warren_pb2.ListPushedImagesResponse]
     DeletePushedImage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]
@@ -211,6 +219,12 @@ class ControlAsyncStub(ControlStub):
     AbortRollout: _aio.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]  # type: ignore[assignment]
     RollBackService: _aio.UnaryUnaryMultiCallable[_warren_pb2.RolloutActRequest, _warren_pb2.RolloutActed]  # type: ignore[assignment]
     RestartService: _aio.UnaryUnaryMultiCallable[_warren_pb2.RestartServiceRequest, _warren_pb2.ServiceRestarted]  # type: ignore[assignment]
+    StopService: _aio.UnaryUnaryMultiCallable[_warren_pb2.StopServiceRequest, _warren_pb2.ServicesActed]  # type: ignore[assignment]
+    """Stops the tasks, those of dependent services first. The spec and the volumes stay."""
+    StartService: _aio.UnaryUnaryMultiCallable[_warren_pb2.StartServiceRequest, _warren_pb2.ServicesActed]  # type: ignore[assignment]
+    """Reverses StopService, and replaces the tasks that have exited."""
+    SetStopTimeout: _aio.UnaryUnaryMultiCallable[_warren_pb2.SetStopTimeoutRequest, _warren_pb2.ServicesActed]  # type: ignore[assignment]
+    """Overrides stop_grace_period for the current tasks of a service. Later tasks use the spec."""
     RunJob: _aio.UnaryUnaryMultiCallable[_warren_pb2.RunJobRequest, _warren_pb2.RunActed]  # type: ignore[assignment]
     CancelRun: _aio.UnaryUnaryMultiCallable[_warren_pb2.CancelRunRequest, _warren_pb2.RunActed]  # type: ignore[assignment]
     GetRun: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetRunRequest, _warren_pb2.RunView]  # type: ignore[assignment]
@@ -288,6 +302,8 @@ class ControlAsyncStub(ControlStub):
     lacks. The caller sends each of them with UploadBlob, and calls PushImage again.
     """
     UploadBlob: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
+    ResolveImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.ResolveImageRequest, _warren_pb2.ResolvedImage]  # type: ignore[assignment]
+    """Returns the digest and the settings of the image that a stack runs under a name."""
     GetPushedImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetPushedImageRequest, _warren_pb2.PushedImageView]  # type: ignore[assignment]
     ListPushedImages: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListPushedImagesRequest, _warren_pb2.ListPushedImagesResponse]  # type: ignore[assignment]
     DeletePushedImage: _aio.UnaryUnaryMultiCallable[_warren_pb2.DeletePushedImageRequest, _warren_pb2.DeletePushedImageResponse]  # type: ignore[assignment]
@@ -456,6 +472,30 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.RestartServiceRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.ServiceRestarted, _abc.Awaitable[_warren_pb2.ServiceRestarted]]: ...
+
+    @_abc_1.abstractmethod
+    def StopService(
+        self,
+        request: _warren_pb2.StopServiceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ServicesActed, _abc.Awaitable[_warren_pb2.ServicesActed]]:
+        """Stops the tasks, those of dependent services first. The spec and the volumes stay."""
+
+    @_abc_1.abstractmethod
+    def StartService(
+        self,
+        request: _warren_pb2.StartServiceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ServicesActed, _abc.Awaitable[_warren_pb2.ServicesActed]]:
+        """Reverses StopService, and replaces the tasks that have exited."""
+
+    @_abc_1.abstractmethod
+    def SetStopTimeout(
+        self,
+        request: _warren_pb2.SetStopTimeoutRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ServicesActed, _abc.Awaitable[_warren_pb2.ServicesActed]]:
+        """Overrides stop_grace_period for the current tasks of a service. Later tasks use the spec."""
 
     @_abc_1.abstractmethod
     def RunJob(
@@ -959,6 +999,14 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_warren_pb2.ExecOutput], _abc.AsyncIterator[_warren_pb2.ExecOutput]]: ...
+
+    @_abc_1.abstractmethod
+    def ResolveImage(
+        self,
+        request: _warren_pb2.ResolveImageRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ResolvedImage, _abc.Awaitable[_warren_pb2.ResolvedImage]]:
+        """Returns the digest and the settings of the image that a stack runs under a name."""
 
     @_abc_1.abstractmethod
     def GetPushedImage(

@@ -4,7 +4,7 @@ import argparse
 import difflib
 import itertools
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, NoReturn
 
 _SYNONYMS = {
@@ -35,6 +35,8 @@ class Parser(argparse.ArgumentParser):
 
     arguments = ""
     """The `dest` of the option that holds the arguments for the process."""
+    alternatives: Mapping[str, str] = {}
+    """What to use instead of the commands that another tool has at this place."""
     _parsing_intermixed = False
 
     def __init__(self, *args: Any, **options: Any) -> None:
@@ -87,6 +89,8 @@ class Parser(argparse.ArgumentParser):
         if action is not commands or commands is None or value in commands.choices:
             super()._check_value(action, value)
             return
+        if value in self.alternatives:
+            self.refuse(f"{value} is not supported: {self.alternatives[value]}")
         similar = [name for name in (_SYNONYMS.get(value),) if name in commands.choices]
         similar = similar or difflib.get_close_matches(
             value, commands.choices, n=2, cutoff=_SIMILARITY_CUTOFF
@@ -99,6 +103,12 @@ class Parser(argparse.ArgumentParser):
         suggestion = _did_you_mean([f"{self.prog} {words}" for words in (*similar, *deeper)])
         raise argparse.ArgumentError(None, f"unknown command {value!r}{suggestion}")
 
+    def _get_option_tuples(self, option_string: str) -> Any:
+        """Matches an abbreviation. An ambiguous one may belong to a subcommand or a process."""
+        found = super()._get_option_tuples(option_string)
+        passes_on = any(e.nargs in (argparse.PARSER, argparse.REMAINDER) for e in self._actions)
+        return [] if passes_on and len(found) > 1 else found
+
     def _unknown(self, word: str) -> str:
         if not word.startswith("-"):
             if _VALUE_OPTIONS.isdisjoint(self._option_string_actions):
@@ -106,7 +116,7 @@ class Parser(argparse.ArgumentParser):
             position = len(self._words) - self._words[::-1].index(word)
             return f"unexpected argument at position {position}; quote a value that has spaces"
         name = word.partition("=")[0]
-        known = [text for text in self._option_string_actions if text.startswith("--")]
+        known = long_options(self)
         return f"unknown option {name}{_did_you_mean(difflib.get_close_matches(name, known, n=1))}"
 
     def error(self, message: str) -> NoReturn:
@@ -121,6 +131,17 @@ class Parser(argparse.ArgumentParser):
             message = self._unknown(unknown[0]) if unknown else message
         print(f"{self.prog}: {message}\nsee {self.prog} --help", file=sys.stderr)
         sys.exit(2)
+
+    def refuse(self, message: str) -> NoReturn:
+        """Prints an error that already says what to do, and exits with 2."""
+        print(f"{self.prog}: {message}", file=sys.stderr)
+        sys.exit(2)
+
+
+def long_options(parser: argparse.ArgumentParser) -> list[str]:
+    """Returns the long options that the help shows."""
+    actions = parser._option_string_actions.items()
+    return [text for text, each in actions if text[:2] == "--" and each.help != argparse.SUPPRESS]
 
 
 def _parse_int(text: str) -> int:

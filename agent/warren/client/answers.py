@@ -142,6 +142,17 @@ class StoppedTask:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class ServicesActed:
+    """The result of stopping or starting a service or a stack."""
+
+    changed: bool
+    services: tuple[str, ...] = ()
+    """The services that the call has stopped or started, in the order in which they do so."""
+    plan: tuple[str, ...] = ()
+    """The tasks that stop or start, for a dry run, and the warnings."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ServiceRestarted:
     """The result of requesting a restart. `changed` is False if the service has no tasks."""
 

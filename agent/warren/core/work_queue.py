@@ -253,6 +253,8 @@ def _is_steady(state: ClusterState, service: Service, tasks: Iterable[Task]) -> 
     live = [task for task in tasks if not task.status.state.terminal]
     if service.spec.is_job:
         return not service.live_runs and not live
+    if service.stopped:
+        return not live
     if image_volumes.has_work(service, live):
         return False
     if service.spec.depends_on and not all(task.node_id for task in live):

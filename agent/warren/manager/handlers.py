@@ -51,6 +51,7 @@ from warren.manager.api.secret_keys import SecretKeysApi
 from warren.manager.api.secrets import SecretsApi
 from warren.manager.api.service_graph import ServiceGraphApi
 from warren.manager.api.services import AutoscaleStatusOf, ServicesApi
+from warren.manager.api.stops import StopsApi
 from warren.manager.api.stores import CallManager, StoresApi, call_unavailable
 from warren.manager.api.tasks import TasksApi
 from warren.manager.api.tokens import TokensApi
@@ -142,6 +143,7 @@ def api_handlers(
         RankingsApi(context),
         RebalancingApi(context),
         RestartsApi(context),
+        StopsApi(context),
         RolloutsApi(context, prepuller),
         RouteCertificatesApi(context),
         SecretKeysApi(context),

@@ -633,6 +633,15 @@ class Service:
     """The autoscaler's latest step, which changed `spec.replicas` but not `version`."""
     autoscale_problem: str = ""
     """The reason why a metric has been missing for some time. Written by the autoscaler."""
+    stopped: bool = False
+    """True if a user has stopped the service. It then has no slots, and a job has no schedule."""
+    started_at: datetime | None = None
+    """The time at which a user last started the service after a stop."""
+
+    @property
+    def has_slots(self) -> bool:
+        """False if all tasks must stop, whatever the spec says."""
+        return not (self.removing or self.stopped)
 
     @property
     def rollout(self) -> Rollout | None:

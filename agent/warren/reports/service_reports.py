@@ -43,6 +43,7 @@ def report(view: ServiceView, *, share_defaults: bool = False) -> dict[str, Any]
             "converged": status.converged,
             "reason": status.reason,
             "warnings": list(status.warnings),
+            **({"stopped": True} if view.service.stopped else {}),
             **job_results.fields(view.service),
             **_autoscale(view),
         },

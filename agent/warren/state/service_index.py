@@ -89,7 +89,7 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
 
 
 def _is_autoscaled(service: Service | None) -> bool:
-    return service is not None and service.spec.autoscale is not None and not service.removing
+    return service is not None and service.spec.autoscale is not None and service.has_slots
 
 
 def _routes(service: Service | None) -> tuple[str, ...]:

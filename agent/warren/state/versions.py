@@ -237,6 +237,8 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (ServiceSpec, "autoscale"): 6,
     (Service, "last_scaling"): 6,
     (Service, "autoscale_problem"): 6,
+    (Service, "stopped"): 7,
+    (Service, "started_at"): 7,
     **{(kind, "stateful"): 6 for kind in (ServiceSpec, TaskTemplate)},
     **{(kind, "placeholders"): 6 for kind in (ServiceSpec, TaskTemplate)},
     **{(kind, "pushed"): 6 for kind in (ServiceSpec, TaskTemplate)},

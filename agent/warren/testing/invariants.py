@@ -292,6 +292,7 @@ def _slots(state: ClusterState) -> Iterator[str]:
         is_beyond = not service.spec.is_global and slot > service.spec.replicas
         if service.removing or (is_beyond and service.spec.slot_order is not SlotOrder.ORDERED):
             yield f"slot {name}.{slot} should not exist, but has a desired task"
+        is_beyond |= service.stopped  # Its tasks may wait for those of its dependents.
         is_replaced_first = not (service.spec.is_global or service.spec.stateful or is_beyond)
         if not staying and (name, slot) not in ended and is_replaced_first:
             yield f"{name}.{slot} is leaving its node, but has no replacement"
@@ -310,7 +311,7 @@ def _replica_slots(state: ClusterState) -> Iterator[tuple[str, int]]:
     for name, service in sorted(state.services.items()):
         if service.spec.slot_order is SlotOrder.ORDERED:
             continue
-        if not (service.removing or service.spec.is_global or service.spec.is_job):
+        if service.has_slots and not (service.spec.is_global or service.spec.is_job):
             yield from ((name, number) for number in range(1, service.spec.replicas + 1))
 
 

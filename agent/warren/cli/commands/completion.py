@@ -12,6 +12,7 @@ from functools import partial
 
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
+from warren.cli.parser import long_options
 from warren.model import kinds
 from warren.model.errors import WarrenError
 from warren.model.kinds import Kind
@@ -83,7 +84,7 @@ def candidates(parser: argparse.ArgumentParser, before: Sequence[str]) -> Iterab
         pending = option if option is not None and option.nargs != 0 else None
     if pending is not None:
         return _values(pending)
-    options = [text for text in parser._option_string_actions if text.startswith("--")]
+    options = long_options(parser)
     positional = [
         value
         for action in parser._actions

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 ARCHIVE = "-"
 _VOLUME = re.compile(r"volume:([^/:]+):?(.*)", re.DOTALL)
-_TASK = re.compile(r"([^/:.][^/:]*):(.*)", re.DOTALL)
+TASK = re.compile(r"([^/:.][^/:]*):(.*)", re.DOTALL)
 _FORMS = "TASK:PATH or volume:NAME/PATH"
 
 
@@ -40,6 +40,15 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("source", metavar="SOURCE", help=help_text)
     parser.add_argument("destination", metavar="DESTINATION", help="same forms as SOURCE")
+    add_options(parser)
+    help_text = "node on which to create a volume that has no node yet"
+    parser.add_argument("--node", default="", metavar="NODE", help=help_text)
+    help_text = "copy to or from this sidecar of the task"
+    parser.add_argument("--container", default="", metavar="NAME", help=help_text)
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    """Adds the options that `compose cp` has too."""
     help_text = "preserve the numeric user and group IDs of the source"
     parser.add_argument("-a", "--archive", action="store_true", help=help_text)
     help_text = "owner of the copied files, by name or ID (default: the task's user)"
@@ -48,10 +57,6 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("-L", "--follow-link", action="store_true", help=help_text)
     help_text = "create missing parent directories of DESTINATION"
     parser.add_argument("--parents", action="store_true", help=help_text)
-    help_text = "node on which to create a volume that has no node yet"
-    parser.add_argument("--node", default="", metavar="NODE", help=help_text)
-    help_text = "copy to or from this sidecar of the task"
-    parser.add_argument("--container", default="", metavar="NAME", help=help_text)
     parser.add_argument("--dry-run", action="store_true", help="list the changes without copying")
     parser.add_argument("-q", "--quiet", action="store_true", help="do not show progress")
 
@@ -107,7 +112,7 @@ def _parse(argument: str, node: str) -> tuple["Remote | None", str]:
         raise InvalidInput("a path must not be empty")
     if found := _VOLUME.fullmatch(argument):
         return Remote(volume=found[1], node=node), "/" + found[2].lstrip("/")
-    if found := _TASK.fullmatch(argument):
+    if found := TASK.fullmatch(argument):
         return Remote(task=found[1]), "/" + found[2].lstrip("/")
     return None, argument
 

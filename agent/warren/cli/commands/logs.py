@@ -34,12 +34,12 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     add_options(parser)
 
 
-def add_options(parser: argparse.ArgumentParser) -> None:
+def add_options(parser: argparse.ArgumentParser, *, has_tail: bool = True) -> None:
     """Adds the options that select and format log lines."""
     parser.add_argument("-f", "--follow", action="store_true", help="stream new log lines")
-    parser.add_argument(
-        "--tail", type=int, default=0, metavar="N", help="only show the last N lines of each task"
-    )
+    if has_tail:
+        more = "only show the last N lines of each task"
+        parser.add_argument("--tail", type=int, default=0, metavar="N", help=more)
     for option, what in (("--since", "after"), ("--until", "before")):
         parser.add_argument(
             option,
@@ -52,6 +52,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
         "--container", default="", metavar="NAME", help="show the logs of this sidecar"
     )
     parser.add_argument("-t", "--timestamps", action="store_true", help="show timestamps")
+    parser.add_argument("--no-color", action="store_true", help="do not color the task names")
+    parser.add_argument("--no-log-prefix", action="store_true", help="do not print the task names")
 
 
 def parse_time(text: str) -> datetime:
@@ -77,19 +79,24 @@ def logs(options: Options) -> int:
     validate_options(options)
     names: dict[str, str] = {}
     sources = []
-    is_mixed = False
+    revisions = False
     with common.client(options) as client:
         for name in options.service:
             view = _service(client, name)
             if view is not None:
                 names |= {task.id: task.name for task in view.tasks}
-                is_mixed |= len({task.revision for task in log_sources.current(view.tasks)}) > 1
+                revisions |= is_mixed(view)
                 sources.append(LogSource(service=name))
             else:
                 names[name] = name if "." in name else _task_name(name)
                 sources.append(LogSource(task=name))
-        show(options, client, names, *sources, revisions=is_mixed)
+        show(options, client, names, *sources, revisions=revisions)
     return 0
+
+
+def is_mixed(view: "ServiceView") -> bool:
+    """Returns whether the lines of the service come from several revisions."""
+    return len({task.revision for task in log_sources.current(view.tasks)}) > 1
 
 
 def validate_options(options: Options) -> None:
@@ -114,7 +121,7 @@ def show(
     revisions: bool = False,
 ) -> None:
     """Prints the lines of the sources. `names` maps the IDs of known tasks to their names."""
-    printer = _Printer(names, timestamps=options.timestamps, revisions=revisions)
+    printer = _Printer(names, options, revisions=revisions)
     for line in log_streams.lines(options, client, sources):
         name = names.get(line.task_id) or _task_name(line.task_id)
         if options.output == "table":
@@ -142,8 +149,8 @@ class _Printer:
     once a service has tasks of several revisions.
     """
 
-    def __init__(self, names: Mapping[str, str], *, timestamps: bool, revisions: bool) -> None:
-        self._timestamps = timestamps
+    def __init__(self, names: Mapping[str, str], options: Options, *, revisions: bool) -> None:
+        self._options = options
         self._shows_revisions = revisions
         self._shows_names = len(names) > 1
         self._width = max(map(len, names.values()), default=0)
@@ -161,8 +168,9 @@ class _Printer:
         first_revision = self._first_revisions.setdefault(task.partition(".")[0], line.revision)
         self._shows_names |= line.task_id != self._first_task
         self._shows_revisions |= line.revision != first_revision
-        before = self._prefix(task, line.revision, stream) if self._shows_names else ""
-        if self._timestamps:
+        has_prefix = self._shows_names and not self._options.no_log_prefix
+        before = self._prefix(task, line.revision, stream) if has_prefix else ""
+        if self._options.timestamps:
             before += f"{units.format_time(line.time)} "
         if stream.isatty():
             print(f"{before}{line.line.decode(errors='replace')}", file=stream, flush=True)
@@ -175,7 +183,7 @@ class _Printer:
         self._width = max(self._width, len(task))
         suffix = f" r{revision}" if self._shows_revisions and revision else ""
         head = f"{task.ljust(self._width)}{suffix} | "
-        if not stream.isatty() or os.environ.get("NO_COLOR"):
+        if not stream.isatty() or self._options.no_color or os.environ.get("NO_COLOR"):
             return head
         color = self._colors.setdefault(task, COLORS[len(self._colors) % len(COLORS)])
         return f"\x1b[{color}m{head}\x1b[0m"

@@ -45,23 +45,35 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     wait_options.add_wait_options(parser)
 
 
-def ls(options: Options) -> int:
+def ls(options: Options, *, with_stopped: bool = True) -> int:
     """Lists stacks, with the reason for each stack that is not running."""
     from warren.reports import stack_reports
 
     with common.client(options) as client:
         found = stack_reports.of_services(client.list_services(stale=options.stale, summary=True))
+    found = tuple(stack for stack in found if with_stopped or not _is_stopped(stack))
     data = [_data(stack) for stack in found]
     rows = [
         (
             each["name"],
             str(len(each["services"])),
             f"{each['status']['running']}/{each['status']['desired']}",
-            service.truncate(each["status"]["reason"] or _failed_jobs(stack)) or "running",
+            service.truncate(each["status"]["reason"] or _state(stack)),
         )
         for stack, each in zip(found, data, strict=True)
     ]
     return listing.show(options, data, HEADERS, rows)
+
+
+def _is_stopped(stack: "Stack") -> bool:
+    return all(view.service.stopped for view in stack.services)
+
+
+def _state(stack: "Stack") -> str:
+    if _is_stopped(stack):
+        return "stopped"
+    count = sum(view.service.stopped for view in stack.services)
+    return _failed_jobs(stack) or (f"running, {count} stopped" if count else "running")
 
 
 def _failed_jobs(stack: "Stack") -> str:
@@ -73,6 +85,7 @@ def _failed_jobs(stack: "Stack") -> str:
 
 def _data(stack: "Stack") -> dict[str, Any]:
     status = {view.service.spec.name: view.status for view in stack.services}
+    stopped = [view.service.spec.name for view in stack.services if view.service.stopped]
     waiting = {name: each.reason for name, each in status.items() if not each.converged}
     return {
         "name": stack.name,
@@ -82,6 +95,7 @@ def _data(stack: "Stack") -> dict[str, Any]:
             "running": sum(each.running for each in status.values()),
             "converged": not waiting,
             "reason": "; ".join(f"{name}: {reason}" for name, reason in waiting.items()),
+            **({"stopped": stopped} if stopped else {}),
         },
     }
 

@@ -5,10 +5,11 @@ import heapq
 import queue
 import threading
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from warren.cli import common
+from warren.model import containers
 from warren.model.errors import NotFound, WarrenError
 
 if TYPE_CHECKING:
@@ -27,6 +28,8 @@ class LogSource:
     task: str = ""
     run: int = 0
     """The run number of a job, or 0 for the latest run."""
+    container: str = ""
+    """The sidecar to read. Its name is added to the task ID of each line."""
 
 
 def lines(
@@ -46,10 +49,10 @@ def _lines_of(
     options: argparse.Namespace, client: "Client", source: LogSource
 ) -> Iterator["LogLine"]:
     try:
-        yield from client.logs(
+        found = client.logs(
             service=source.service,
             task=source.task,
-            container=options.container,
+            container=source.container or options.container,
             run=source.run,
             follow=options.follow,
             tail=options.tail,
@@ -57,6 +60,8 @@ def _lines_of(
             until=options.until,
             on_notice=common.print_stderr,
         )
+        for line in found:
+            yield replace(line, task_id=containers.qualified(line.task_id, source.container))
     except NotFound:
         if source.service:
             raise

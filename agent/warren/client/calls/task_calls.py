@@ -1,7 +1,7 @@
 """The `Client` methods for individual tasks and their logs."""
 
 from collections.abc import Callable, Iterator
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from warren.api import convert, warren_pb2
 from warren.client import answers
@@ -52,6 +52,27 @@ class TaskCalls(RpcCalls):
     def stop_task(self, task: str, *, dry_run: bool = False) -> answers.StoppedTask:
         """Stops a task, given by ID or as `web.3`, once a replacement has taken over."""
         return self._rpc("StopTask", answers.StoppedTask, task=task, dry_run=dry_run)
+
+    def stop_service(
+        self, name: str = "", *, stack: str = "", dry_run: bool = False
+    ) -> answers.ServicesActed:
+        """Stops a service or a stack until it is started. `stops.stop` also waits."""
+        result = answers.ServicesActed
+        return self._rpc("StopService", result, service=name, stack=stack, dry_run=dry_run)
+
+    def start_service(
+        self, name: str = "", *, stack: str = "", dry_run: bool = False
+    ) -> answers.ServicesActed:
+        """Starts a stopped service or stack, and its exited tasks. `stops.start` also waits."""
+        result = answers.ServicesActed
+        return self._rpc("StartService", result, service=name, stack=stack, dry_run=dry_run)
+
+    def set_stop_timeout(
+        self, name: str, timeout: timedelta, *, dry_run: bool = False
+    ) -> answers.ServicesActed:
+        """Overrides `stop_grace_period` for a service's current tasks, without replacing them."""
+        result = answers.ServicesActed
+        return self._rpc("SetStopTimeout", result, service=name, timeout=timeout, dry_run=dry_run)
 
     def restart_service(
         self,

@@ -26,6 +26,9 @@ DEPLOYER_KINDS = frozenset(each.key for each in kinds.DECLARED if each.deployer)
 """The kinds of declared objects that a deployer may change."""
 _NAMED_OBJECTS: Mapping[type, tuple[ObjectKind, str]] = {
     c.QueueRestart: (ObjectKind.SERVICE, "service"),
+    c.SetStopTimeout: (ObjectKind.SERVICE, "name"),
+    c.StopService: (ObjectKind.SERVICE, "name"),
+    c.StartService: (ObjectKind.SERVICE, "name"),
     c.HoldVolume: (ObjectKind.VOLUME, "name"),
     c.ResumeVolume: (ObjectKind.VOLUME, "name"),
     c.CancelVolumeMove: (ObjectKind.VOLUME, "name"),

@@ -10,9 +10,12 @@ Tasks and rollouts wait at the same points for the first version of an imported 
     service_completed_successfully   the last run of a job's current revision succeeded, or all
                                      tasks of another service have exited with 0
 
-A dependency that is scaled to zero meets every condition. An import without a local service counts
-as healthy, because nothing waits for another cluster. Messages leave out counts and output, because
-each change of a message is written to the log for every pending task.
+A service that is started after a stop waits as it did before its first task. Services that are
+stopped together stop in the reverse order.
+
+A dependency that is stopped or scaled to zero meets every condition. An import without a local
+service counts as healthy, because nothing waits for another cluster. Messages leave out counts and
+output, because each change of a message is written to the log for every pending task.
 """
 
 from collections.abc import Collection, Iterable, Iterator
@@ -56,7 +59,7 @@ class StartGate:
             return ""
         key = task.service, task.run
         if key not in self._reasons:
-            is_first = not _has_started(self._state.tasks_of(task.service), task.run)
+            is_first = not _has_started(service, self._state.tasks_of(task.service), task.run)
             self._reasons[key] = waiting_reason(self._state, service.spec) if is_first else ""
         return self._reasons[key]
 
@@ -93,10 +96,11 @@ def is_waiting(state: ClusterState, service: Service) -> bool:
         return False
     tasks = state.tasks_of(service.spec.name)
     if service.spec.is_job:
-        return any(not _has_started(tasks, run.number) for run in service.live_runs)
+        return any(not _has_started(service, tasks, run.number) for run in service.live_runs)
     if is_at_start(service.live_rollout, tasks) and not _is_paused(service):
         return True
-    return not _has_started(tasks, 0) and bool(eligibility.slot_numbers(state, service, tasks))
+    is_first = not _has_started(service, tasks, 0)
+    return is_first and bool(eligibility.slot_numbers(state, service, tasks))
 
 
 def is_at_start(rollout: Rollout | None, tasks: Iterable[Task]) -> bool:
@@ -157,8 +161,31 @@ def jobs_to_run(state: ClusterState, service: Service) -> Iterator[Service]:
             yield job
 
 
-def _has_started(tasks: Iterable[Task], run: int) -> bool:
-    return any(task.node_id and task.run == run for task in tasks)
+def _has_started(service: Service, tasks: Iterable[Task], run: int) -> bool:
+    return any(task.node_id and task.run == run for task in _since_start(service, tasks))
+
+
+def _since_start(service: Service, tasks: Iterable[Task]) -> Iterable[Task]:
+    """Leaves out the tasks that a stop of the service has ended."""
+    if (since := service.started_at) is None:
+        return tasks
+    return (task for task in tasks if task.wanted or task.created_at >= since)
+
+
+def stopping_dependents(state: ClusterState, service: Service) -> tuple[str, ...]:
+    """Returns the stopped services whose tasks must end before those of this stopped service."""
+    if not service.stopped or service.removing:
+        return ()
+    name = service.spec.name
+    stopped = [each.spec for each in state.services.values() if each.stopped]
+    found, last = set[str](), {name}
+    while last:
+        last = {s.name for s in stopped if any(d.service in last for d in s.depends_on)} - found
+        found |= last
+    if name in found:  # The services of a cycle would wait for each other.
+        return ()
+    live = (n for n in found if not all(t.status.state.terminal for t in state.tasks_of(n)))
+    return tuple(sorted(live))
 
 
 def blocker(state: ClusterState, dependency: Dependency, dependent: str) -> str:
@@ -181,7 +208,7 @@ def blocker(state: ClusterState, dependency: Dependency, dependent: str) -> str:
     done = slots.completed_tasks(other, tasks, within)
     if len(done) == len(within):
         return ""
-    current = [task for task in tasks if task.revision == other.revision]
+    current = [task for task in _since_start(other, tasks) if task.revision == other.revision]
     wanted = [task for task in current if task.wanted]
     match dependency.condition:
         case DependencyCondition.SERVICE_STARTED:

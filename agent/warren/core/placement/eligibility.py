@@ -37,12 +37,12 @@ def slot_numbers(state: ClusterState, service: Service, tasks: Iterable[Task]) -
         return slot_nodes(state, service, tasks)
     if service.spec.is_job:
         return ()
-    return range(1, 1 + (0 if service.removing else service.spec.replicas))
+    return range(1, 1 + (service.spec.replicas if service.has_slots else 0))
 
 
 def slot_nodes(state: ClusterState, service: Service, tasks: Iterable[Task]) -> Mapping[int, Node]:
     """Returns the node for each slot number of a global service."""
-    if service.removing:
+    if not service.has_slots:
         return {}
     matching, numbers = _matching_nodes(state, service.spec), _slot_numbers(state)
     revision = service.revision
@@ -60,7 +60,7 @@ def is_held(state: ClusterState, service: Service, task: Task) -> bool:
     unchanged.
     """
     node = state.nodes.get(task.node_id)
-    if service.removing or not service.spec.is_global or node is None or not task.wanted:
+    if not (service.has_slots and service.spec.is_global) or node is None or not task.wanted:
         return False
     if _is_paused(node) and node.id in _matching_nodes(state, service.spec):
         return True

@@ -348,7 +348,7 @@ def _is_schedulable(usage: NodeInfo) -> bool:
 
 def _may_move(state: ClusterState, service: Service) -> bool:
     spec = service.spec
-    if service.removing or spec.is_global or spec.placement.pack or service.live_rollout:
+    if not service.has_slots or spec.is_global or spec.placement.pack or service.live_rollout:
         return False
     if spec.policy.order is UpdateOrder.STOP_FIRST or not spec.replicas:
         return False

@@ -300,7 +300,7 @@ def _successors(
 
 
 def _may_claim(state: ClusterState, service: Service, old: Task) -> bool:
-    if service.removing or (old.slot > service.spec.replicas and not old.node):
+    if not service.has_slots or (old.slot > service.spec.replicas and not old.node):
         return False
     if old.status.state is not TaskState.LOST and vacancies.is_being_replaced(service, old):
         return True

@@ -70,7 +70,7 @@ def group_by_slot(state: ClusterState, service: Service, tasks: Iterable[Task]) 
     """Returns the desired slots, and the tasks outside of them with the highest slot first."""
     if service.spec.is_global:
         return _group_by_node(state, service, tuple(tasks))
-    replicas = 0 if service.removing else service.spec.replicas
+    replicas = service.spec.replicas if service.has_slots else 0
     by_slot: defaultdict[int, list[Task]] = defaultdict(list)
     for task in tasks:
         by_slot[task.slot].append(task)

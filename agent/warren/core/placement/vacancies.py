@@ -63,6 +63,8 @@ def is_being_replaced(service: Service, task: Task) -> bool:
     """
     if not task.status.state.terminal:
         return True
+    if service.started_at is not None and task.status.since <= service.started_at:
+        return False
     step = service.last_scaling
     return task.version > service.version and (step is None or task.status.since > step.at)
 

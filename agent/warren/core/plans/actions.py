@@ -5,14 +5,14 @@ controllers on it. A plan has at least one line, so that a client can tell it fr
 an older leader.
 """
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from datetime import datetime
 
 from warren.core.base import names
 from warren.core.jobs import runs
 from warren.core.placement import affinity_filters, eligibility, loads, scheduler
 from warren.core.placement.headroom import Headroom
-from warren.core.plans import drain_status, services
+from warren.core.plans import dependencies, drain_status, services
 from warren.core.plans.services import PLAN_LINES_MAX, TRUNCATED
 from warren.core.services import orchestrator
 from warren.core.volume_moves import drains
@@ -46,6 +46,19 @@ def of_restart(state: ClusterState, name: str, now: datetime, new_id: NewId) -> 
 def of_service(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tuple[str, ...]:
     """Returns the tasks of one service or job that start and stop."""
     return _settle(state, name, now, new_id)[0] or (NO_CHANGE,)
+
+
+def of_services(
+    state: ClusterState, order: Sequence[str], now: datetime, new_id: NewId
+) -> tuple[str, ...]:
+    """Returns the tasks that start and stop, for services in the order in which they change."""
+    lines: tuple[str, ...] = ()
+    for name in order:
+        if len(lines) > PLAN_LINES_MAX:
+            return (*lines[:PLAN_LINES_MAX], TRUNCATED)
+        found, state = _settle(dependencies.assume_met(state, name), name, now, new_id)
+        lines += found
+    return lines or (NO_CHANGE,)
 
 
 def of_task(state: ClusterState, task: str, now: datetime, new_id: NewId) -> tuple[str, ...]:

@@ -100,7 +100,7 @@ def warning(service: Service, tasks: Iterable[Task]) -> str:
 def _will_end(state: ClusterState, task_id: str) -> bool:
     task = state.tasks[task_id]
     service = state.services[task.service]
-    if not task.wanted or task.leaving or task.restart_queued or service.removing:
+    if not task.wanted or task.leaving or task.restart_queued or not service.has_slots:
         return True
     is_beyond = not service.spec.is_global and task.slot > service.spec.replicas
     volumes = (state.volumes.get(each.source) for each in mounts.volume_mounts(task.template))

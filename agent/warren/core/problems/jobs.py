@@ -14,7 +14,7 @@ from warren.state.cluster import ClusterState
 def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
     """Yields the problems of all jobs."""
     for name, job in state.services.items():
-        if job.spec.is_job and not job.removing:
+        if job.spec.is_job and job.has_slots:
             subject = Subject(Kind.JOB, name)
             yield from _runs(state, subject, job, now)
             yield from _schedule(subject, job, now)

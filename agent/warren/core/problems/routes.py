@@ -53,7 +53,7 @@ def route_reasons(state: ClusterState, route: RouteView) -> Iterator[str]:
     yield from route.problems
     yield state.edge_problems.get(f"route {route.id}", "")
     name = route.spec.service
-    if name in state.services and not _has_backend(state, name):
+    if name in state.services and not (state.services[name].stopped or _has_backend(state, name)):
         yield f"service {name} has no ready task"
 
 

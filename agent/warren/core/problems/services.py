@@ -24,6 +24,8 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
         if service.removing:
             yield subject.info(status.reason)
             continue
+        if service.stopped and status.converged:
+            continue
         if not status.converged:
             yield from _unconverged(service, status, tasks, now)
         yield from _rollout(state, service, tasks, now)

@@ -13,6 +13,7 @@ worker. Any other task that is desired to run is *old*.
     an outdated task is failing        -> stop it immediately, so that it cannot block a fix
     the revision FAILED permanently    -> do nothing until there is another revision
     not in a slot, or service removed  -> stop
+    the service is stopped             -> stop, after the stopped services that depend on it
     its drain deadline has passed      -> stop
     it is leaving, and keeps failing   -> stop once the fresh task has a node
     drained, and pinned to its node    -> stop, unless an explicit `min_healthy` forbids it
@@ -37,7 +38,7 @@ from warren.core.base import index
 from warren.core.base.decisions import Decision, earliest, merge_decisions
 from warren.core.base.image_pulls import PullResults
 from warren.core.base.index import TasksByService
-from warren.core.placement import desired_revisions, eligibility, slot_order, slots
+from warren.core.placement import dependencies, desired_revisions, eligibility, slot_order, slots
 from warren.core.placement.desired_revisions import DesiredRevision
 from warren.core.placement.disruptions import (
     Disruption,
@@ -142,6 +143,8 @@ def decide_slots(
         unreported=unreported,
         waiting=slot_order.waiting_slots(state, service, within, unreported),
     )
+    if any(task.wanted for task in beyond) and dependencies.stopping_dependents(state, service):
+        beyond = ()
     for task in slot_order.stoppable(service, beyond):
         # A rollout ignores these tasks, so they must all stop in the entry that may end it.
         if len(reconciler.commands) >= limit and service.live_rollout is None:

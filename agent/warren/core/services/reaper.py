@@ -3,8 +3,8 @@
 Each slot retains its newest `task_history` ended tasks. It also always retains the tasks that
 explain why it is empty: the last FAILED or COMPLETE task of each desired revision. Without them,
 the orchestrator would recreate the task forever. A vacant slot retains its last task, which
-`placement/reservations.py` needs. The history of a removed slot stays available for an hour.
-`jobs/history.py` handles jobs.
+`placement/reservations.py` needs. The history of a removed slot stays available for an hour,
+and that of a stopped service until it starts. `jobs/history.py` handles jobs.
 """
 
 from collections import defaultdict
@@ -77,7 +77,7 @@ def decide_service(
         kept = _retained(service, ended[slot], kept_of_slot)
         if slot in within and (last := vacant.get(slot)) is not None:
             kept.append(last)
-        if slot not in within:
+        if slot not in within and not service.stopped:
             wake_ups += (
                 t.status.since + REMOVED_SLOT_RETENTION for t in kept if not _is_expired(t, now)
             )

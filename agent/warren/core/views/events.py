@@ -178,6 +178,8 @@ def _service_change(old: Service | None, new: Service | None) -> tuple[EventKind
         return EventKind.SERVICE_CREATED, f"was created with image {new.spec.image}"
     if new.removing and not old.removing:
         return EventKind.SERVICE_REMOVING, "is being removed"
+    if new.stopped != old.stopped:
+        return EventKind.SERVICE_CHANGED, "was stopped" if new.stopped else "was started"
     found = services.changes(redaction.redact(old.spec), redaction.redact(new.spec))
     if new.last_scaling not in (None, old.last_scaling):  # The step has an event of its own.
         found = tuple(each for each in found if each.path != "replicas")

@@ -14,7 +14,7 @@ from datetime import datetime
 from warren.core.base import names, redaction
 from warren.core.base.image_pulls import PullResults
 from warren.core.jobs import views as job_views
-from warren.core.placement import device_filters, eligibility, rankings, slots
+from warren.core.placement import dependencies, device_filters, eligibility, rankings, slots
 from warren.core.plans import drain_status, service_mesh
 from warren.core.plans import imports as import_plans
 from warren.core.rollouts import failures, views
@@ -258,7 +258,7 @@ def _global_warnings(
     """Yields warnings if a global service has no eligible node, or has tasks held on paused
     nodes.
     """
-    if service.spec.is_global and not desired and not service.removing:
+    if service.spec.is_global and not desired and service.has_slots:
         yield f"the service has no tasks: {eligibility.explain_none(state, service)}"
     for task in _sort_tasks(held) if held else ():
         node = state.nodes[task.node_id]
@@ -320,6 +320,10 @@ def _reason(
     live = [task for task in tasks if not task.status.state.terminal]
     if service.removing:
         return f"is being removed: waiting for {names.count(len(live), 'task')} to stop"
+    if service.stopped and live:
+        first = dependencies.stopping_dependents(state, service)
+        what = names.format_list(first) if first else names.count(len(live), "task")
+        return f"is being stopped: waiting for {what} to stop"
     failing = _failing(service, tasks, within)
     if failing:
         return failures.explain(state, failing[0])

@@ -9,6 +9,7 @@ from warren.manager.api.action_plans import execute_planned
 from warren.manager.api.writes import WriteIntent, WriteOptions, transaction
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
+from warren.model import stops
 from warren.model.errors import FailedPrecondition, InvalidInput, Unsupported, upgrade_needed
 from warren.state import versions
 from warren.state.apply.tasks import is_restartable
@@ -38,6 +39,8 @@ class RestartsApi:
                 raise InvalidInput(f"{name} is a job: start a run with warren job run {name}")
             if service.removing:
                 raise FailedPrecondition(f"service {name} is being removed")
+            if service.stopped:
+                raise FailedPrecondition(stops.message(name))
             commands = restarts.retry_exited(state, service)
             if not request.exited_only and any(map(is_restartable, state.tasks_of(name))):
                 queue = QueueRestart(service=name, expected_version=options.expected_version)

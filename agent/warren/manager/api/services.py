@@ -41,7 +41,7 @@ from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.workers.convergence import ConvergenceTracker, NodeProgress
 from warren.manager.workers.image_inspector import ImageInspector
 from warren.manager.workers.task_files import NO_SECRETS, SecretDecryptor
-from warren.model import containers, update_overrides
+from warren.model import containers, stops, update_overrides
 from warren.model.autoscaling import AutoscaleStatus
 from warren.model.errors import WarrenError
 from warren.model.nodes import Node
@@ -167,6 +167,7 @@ class ServicesApi:
                 *image_metadata.all_warnings(after, found),
                 *image_volume_specs.notes(before, after),
                 *stateful_specs.warnings(after),
+                *((stops.message(given.name),) if stored and stored.stopped else ()),
                 *left_volumes.warnings(seen, before, after),
                 *import_plans.change_warnings(state, before, after, dry_run=options.dry_run),
                 # After a real change, the service's status has them.

@@ -156,6 +156,7 @@ def short(view: ServiceView) -> dict[str, Any]:
         "failing": status.failing,
         "converged": status.converged,
         "reason": status.reason,
+        **({"stopped": True} if service.stopped else {}),
         **job_results.fields(service),
         "rollout": None
         if rollout is None

@@ -90,6 +90,12 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return services.with_service(state, autoscaling.set_problem(service, command))
         case c.RemoveService():
             return services.remove(state, command)
+        case c.StopService():
+            return services.stop(state, command)
+        case c.StartService():
+            return services.start(state, command)
+        case c.SetStopTimeout():
+            return services.set_stop_timeout(state, command)
         case c.ForgetService():
             return services.delete(state, command)
         case c.AddNode():

@@ -102,7 +102,7 @@ def reset_calendar(before: Service | None, after: Service, now: datetime) -> Ser
     A schedule that was changed or resumed counts from `now`.
     """
     policy = after.spec.job
-    if policy is None or not policy.schedule or policy.paused:
+    if policy is None or not policy.schedule or policy.paused or after.stopped:
         return after if after.calendar is None else replace(after, calendar=None)
     known = before.spec.job if before is not None else None
     same = known is not None and (known.schedule, known.time_zone) == (

@@ -80,6 +80,52 @@ def remove(state: ClusterState, command: c.RemoveService) -> ClusterState:
     return replace(state, services=maps.put(state.services, command.name, service))
 
 
+def stop(state: ClusterState, command: c.StopService) -> ClusterState:
+    """Marks a service as stopped. Its spec and its version stay as they are."""
+    before = require_active(state, command.name)
+    if reason := stop_refusal(before):
+        raise Rejection("FailedPrecondition", reason)
+    return with_service(state, replace(before, stopped=True, calendar=None, autoscale_problem=""))
+
+
+def stop_refusal(service: Service) -> str:
+    """Returns why the service cannot be stopped, or "".
+
+    A rollout without slots completes at once, which would accept a revision that was never ready.
+    """
+    rollout, name = service.live_rollout, service.spec.name
+    if rollout is None or rollout.decided or rollout.backwards:
+        return ""
+    return (
+        f"service {name} is being rolled out: wait for the rollout to finish, or run warren "
+        f"rollout abort {name}"
+    )
+
+
+def start(state: ClusterState, command: c.StartService) -> ClusterState:
+    """Reverses `stop`. A job does not make up for the scheduled runs that it has missed."""
+    before = require_active(state, command.name)
+    if not before.stopped:
+        return state
+    after = replace(before, stopped=False, started_at=command.now)
+    return with_service(state, jobs.reset_calendar(before, after, command.now))
+
+
+def set_stop_timeout(state: ClusterState, command: c.SetStopTimeout) -> ClusterState:
+    """Changes the templates of the live tasks. A worker reads the period when it stops a task."""
+    existing(state.services, command.name, "service")
+    changed = {
+        task.id: replace(
+            task,
+            template=replace(task.template, stop_grace_period=command.timeout),
+            version=state.index,
+        )
+        for task in state.tasks_of(command.name)
+        if not task.status.state.terminal
+    }
+    return replace(state, tasks=maps.updated(state.tasks, changed))
+
+
 def delete(state: ClusterState, command: c.ForgetService) -> ClusterState:
     """Deletes a service together with its finished tasks, so that no task outlives its service."""
     service = existing(state.services, command.name, "service")

@@ -102,6 +102,9 @@ from warren.state.commands.services import ForgetService as ForgetService
 from warren.state.commands.services import PutService as PutService
 from warren.state.commands.services import RemoveService as RemoveService
 from warren.state.commands.services import SetServiceVip as SetServiceVip
+from warren.state.commands.services import SetStopTimeout as SetStopTimeout
+from warren.state.commands.services import StartService as StartService
+from warren.state.commands.services import StopService as StopService
 from warren.state.commands.tasks import AssignTask as AssignTask
 from warren.state.commands.tasks import CreateTask as CreateTask
 from warren.state.commands.tasks import QueueRestart as QueueRestart
@@ -285,6 +288,9 @@ Command = (
     | ExpireRanking
     | RemoveRanking
     | QueueRestart
+    | StopService
+    | StartService
+    | SetStopTimeout
     | AttachImageVolumes
     | PutImageTag
     | Transaction

@@ -1,7 +1,7 @@
 """Defines the commands that change services."""
 
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from warren.model.services import ServiceSpec
 from warren.state.commands.versioning import since
@@ -26,6 +26,32 @@ class RemoveService:
     name: str
     expected_version: int
     now: datetime
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StopService:
+    """Marks a service as stopped. Proposed by the API."""
+
+    name: str
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StartService:
+    """Reverses `StopService`. Proposed by the API."""
+
+    name: str
+    now: datetime
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SetStopTimeout:
+    """Overrides `stop_grace_period` for the live tasks of a service. Proposed by the API."""
+
+    name: str
+    timeout: timedelta
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

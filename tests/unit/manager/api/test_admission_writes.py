@@ -48,11 +48,11 @@ EXEMPT = {
     "the way out is always open": (
         *("DeleteService", "DeleteRoute", "DeleteVolume", "DeleteCustomResource"),
         *("AbortRollout", "PauseRollout", "CancelRun", "CancelVolumeMove", "StopTask"),
-        *("ApplyAdmissionPolicy", "DeleteAdmissionPolicy"),
+        *("StopService", "SetStopTimeout", "ApplyAdmissionPolicy", "DeleteAdmissionPolicy"),
     ),
     "it acts on what was admitted, or changes no spec": (
         *("PromoteRollout", "ResumeRollout", "Rebalance"),
-        *("RestartService", "HoldVolume", "ResumeVolume", "ResolveImage"),
+        *("RestartService", "StartService", "HoldVolume", "ResumeVolume", "ResolveImage"),
         *("SetCustomResourceStatus", "FinishCustomResourceDeletion", "OrderCertificates"),
         *("Exec", "ExecStream", "ExecAsUser", "ExecStreamAsUser", "Copy"),
     ),

@@ -2,6 +2,7 @@
 
 import argparse
 import shlex
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -17,13 +18,20 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers `convert` and `config`."""
     summary = "convert Compose files to manifests for warren apply"
     conversion.add_socket_option(common.add_command(commands, shared, "convert", summary, convert))
-    common.add_command(
+    parser = common.add_command(
         commands,
         shared,
         "config",
         "print the merged and interpolated Compose configuration",
         config,
     )
+    selection.add_services_argument(parser, "print, with their dependencies")
+    selection.add_format_option(parser, "yaml", "json")
+    parser.add_argument("-q", "--quiet", action="store_true", help="only validate the files")
+    lists = parser.add_mutually_exclusive_group()
+    for name in ("services", "volumes", "networks", "images", "profiles"):
+        more = f"only print the names of the {name}"
+        lists.add_argument(f"--{name}", dest="listed", action="store_const", const=name, help=more)
 
 
 def convert(options: Options) -> int:
@@ -64,9 +72,19 @@ def config(options: Options) -> int:
     """Prints the interpolated and merged Compose files, in long syntax."""
     from warren.compose.converting import format_note
 
-    project = selection.project(options)
+    if options.listed == "profiles":
+        options.profile = ["*"]
+    project = selection.project(options, options.compose_service)
+    if options.compose_service:
+        keys = selection.with_dependencies(project, options.compose_service)
+        project = replace(project, services={key: project.services[key] for key in keys})
     for note in project.notes:
         common.print_stderr(format_note(note))
+    if options.quiet:
+        return 0
+    if options.listed:
+        names = _names(project, options.listed)
+        return common.show_result(options, names, *names)
     data: dict[str, Any] = {"name": project.name}
     for section in ("services", "networks", "volumes", "configs", "secrets"):
         found = getattr(project, section)
@@ -77,6 +95,18 @@ def config(options: Options) -> int:
             }
         data |= {section: found} if found else {}
     return _show(options, data | _services_and_jobs(project))
+
+
+def _names(project: "Project", listed: str) -> list[str]:
+    from warren.compose.converting import builds
+
+    services = project.services
+    if listed == "images":
+        found = (e.get("image") or builds.image_of(project, key) for key, e in services.items())
+        return list(found)
+    if listed == "profiles":
+        return sorted({name for each in services.values() for name in each.get("profiles") or ()})
+    return list(getattr(project, listed))
 
 
 def _services_and_jobs(project: "Project") -> dict[str, Any]:

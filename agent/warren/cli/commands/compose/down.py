@@ -3,7 +3,7 @@
 import argparse
 
 from warren.cli import common
-from warren.cli.commands import stack
+from warren.cli.commands import service_stops, stack
 from warren.cli.commands.compose import selection
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import wait_options
@@ -18,9 +18,17 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
         "--dry-run", action="store_true", help="show what would be removed without removing it"
     )
     wait_options.add_wait_options(parser)
+    service_stops.add_timeout_option(parser)
 
 
 def down(options: Options) -> int:
     """Removes the application, like `warren stack rm`."""
+    from warren.client import stops
+
     options.stack = selection.stack_name(options)
+    if options.stop_timeout is not None:
+        with common.client(options) as client:
+            stops.set_stack_timeout(
+                client, options.stack, options.stop_timeout, dry_run=options.dry_run
+            )
     return stack.rm(options)

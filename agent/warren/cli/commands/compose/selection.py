@@ -6,11 +6,13 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from warren.cli.common import Options
+from warren.model.errors import NotFound, WarrenError
 
 if TYPE_CHECKING:
     from warren.client import Client
     from warren.compose.members import Member
     from warren.compose.project import Project
+    from warren.reports.stack_reports import Stack
 
 
 def add_project_options(noun: argparse.ArgumentParser) -> None:
@@ -41,11 +43,24 @@ def add_services_argument(parser: argparse.ArgumentParser, verb: str) -> None:
     parser.add_argument("compose_service", nargs="*", metavar="SERVICE", help=more)
 
 
+def add_index_option(parser: argparse.ArgumentParser, default: str) -> None:
+    """Adds `--index`, which is 0 if it is not given."""
+    more = f"number of the replica, starting at 1 (default: {default})"
+    parser.add_argument("--index", type=int, default=0, metavar="N", help=more)
+
+
+def add_format_option(parser: argparse.ArgumentParser, *choices: str) -> None:
+    """Adds Docker's `--format` as another name for `--output`."""
+    parser.add_argument(
+        "--format", dest="output", choices=choices, default=argparse.SUPPRESS, help="same as -o"
+    )
+
+
 def project(options: Options, services: Sequence[str] = ()) -> "Project":
     """Loads the Compose files. The profiles of `services` are enabled."""
     from warren.compose import reading
 
-    return reading.load(
+    found = reading.load(
         options.compose_file,
         project_name=options.project_name,
         profiles=options.profile,
@@ -54,6 +69,19 @@ def project(options: Options, services: Sequence[str] = ()) -> "Project":
         environment=os.environ,
         env_files=options.env_file,
     )
+    options.project_name = found.name  # A file on stdin cannot be read again for its name.
+    return found
+
+
+def with_dependencies(found: "Project", keys: Sequence[str]) -> list[str]:
+    """Returns these services of the file and all that they depend on, in the file's order."""
+    from warren.compose import members
+
+    if unknown := [key for key in keys if key not in found.services]:
+        raise NotFound(f"no such service: {unknown[0]}")
+    needs = {key: each.get("depends_on") or () for key, each in found.services.items()}
+    wanted = members.reachable(keys, needs)
+    return [key for key in found.services if key in wanted]
 
 
 def stack_name(options: Options) -> str:
@@ -63,10 +91,38 @@ def stack_name(options: Options) -> str:
     return names.stack_of(options.project_name or project(options).name)
 
 
+def stack(options: Options, client: "Client") -> "Stack":
+    """Returns the deployed application with its tasks."""
+    from warren.client import stacks
+
+    return stacks.read(client, stack_name(options), stale=getattr(options, "stale", False))
+
+
 def deployed(options: Options, client: "Client", keys: Sequence[str]) -> Sequence["Member"]:
     """Returns the deployed services with these names in the file, or all if `keys` is empty."""
-    from warren.client import stacks
     from warren.compose import members
 
-    stack = stacks.read(client, stack_name(options), stale=getattr(options, "stale", False))
-    return members.select(stack, keys)
+    return members.select(stack(options, client), keys)
+
+
+def short_name_advice(command: str, options: Options) -> str:
+    """Returns what to type if another command was given a service of this directory's project."""
+    from warren.compose import reading
+    from warren.compose.converting import names
+
+    given = [getattr(options, name, "") for name in ("service", "source", "destination")]
+    words = [word for each in given for word in (each if isinstance(each, list) else [each])]
+    if command == "compose" or not any(words):
+        return ""
+    keys = [str(word).partition(":")[0].partition("=")[0] for word in words]
+    try:
+        found = reading.load(services=keys, environment=os.environ)
+    except WarrenError:
+        return ""
+    key = next((each for each in keys if each in found.services), "")
+    if not key:
+        return ""
+    if command in ("exec", "logs", "restart", "ps", "cp"):
+        key_argument = f"{key}:PATH" if command == "cp" else key
+        return f"; for the Compose file here, use warren compose {command} {key_argument}"
+    return f"; the service {key} of the Compose file here is {names.project_scoped(found, key)}"
