@@ -52,6 +52,8 @@ action_groups:
     - warren_security_check
     - warren_service
     - warren_service_info
+    - warren_stack_backup
+    - warren_stack_restore_info
     - warren_store
     - warren_traffic_info
     - warren_volume

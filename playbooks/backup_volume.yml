@@ -34,9 +34,6 @@
   gather_facts: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    volume_host: "{{ volume_checked.volume.node | warren.core.host_of_node(groups, hostvars) }}"
-    volume_host_python: /opt/warren/venv/bin/python
-    volume_host_config: /etc/warren/warren.toml
     volume_answers: >-
       {{ lookup('warren.core.answers', volume_quiesce='stop', volume_before=[], volume_after=[],
                 volume_command_timeout=300, volume_stop_timeout=120, volume_hold_timeout=900,
@@ -59,41 +56,11 @@
       keep: "{{ volume_answers.volume_keep }}"
       passphrase: "{{ warren_backup_passphrase | default(omit, true) }}"
       passphrase_file: "{{ warren_backup_passphrase_file | default(omit, true) }}"
-      config: "{{ volume_host_config }}"
+      config: "{{ volume_host_config | default(omit) }}"
   tasks:
-    - name: Check that the volume's tasks can be quiesced
-      warren.core.warren_volume_hold:
-        state: checked
-      vars: {ansible_connection: warren.core.control_node}
-      register: volume_checked
-
-    - name: Check that the volume can be backed up
-      warren.core.warren_volume_backup:
-        volume: "{{ volume_checked.volume }}"
-      delegate_to: "{{ volume_host }}"
-      vars: {ansible_python_interpreter: "{{ volume_host_python }}"}
-      check_mode: true
-      changed_when: false
-
-    - name: Back up the volume while its tasks are quiesced
-      block:
-        - name: Quiesce the tasks that use the volume
-          warren.core.warren_volume_hold:
-            state: held
-          vars: {ansible_connection: warren.core.control_node}
-          register: volume_held
-
-        - name: Copy the volume
-          warren.core.warren_volume_backup:
-            volume: "{{ volume_checked.volume }}"
-          delegate_to: "{{ volume_host }}"
-          vars: {ansible_python_interpreter: "{{ volume_host_python }}"}
-          register: volume_result
-      always:
-        - name: Resume the tasks that use the volume
-          warren.core.warren_volume_hold:
-            state: given_back
-          vars: {ansible_connection: warren.core.control_node}
+    - name: Back up the volume
+      ansible.builtin.import_tasks: tasks/backup_volumes.yml
+      vars: {volumes_of_stack: false}
 
     - name: Show the backup details
       ansible.builtin.debug:
@@ -101,5 +68,7 @@
           file: "{{ volume_result.file }}"
           backup: "{{ volume_result.backup }}"
           changed_while_read: "{{ volume_result.changed_while_read }}"
-          said: "{{ volume_held.said }}"
+          output: "{{ volumes_held.output }}"
           removed: "{{ volume_result.pruned }}"
+      vars:
+        volume_result: "{{ volumes_copied.results | first }}"

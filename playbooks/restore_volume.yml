@@ -36,9 +36,6 @@
     volume_there: "{{ volume_here.node | default('') }}"
     volume_target: "{{ volume_node | default(volume_there, true) }}"
     volume_moves: "{{ volume_found.exists and volume_target != volume_there }}"
-    volume_host: "{{ volume_target | warren.core.host_of_node(groups, hostvars) }}"
-    volume_host_python: /opt/warren/venv/bin/python
-    volume_host_config: /etc/warren/warren.toml
     volume_answers: >-
       {{ lookup('warren.core.answers', volume_quiesce='none', volume_move=false,
                 volume_stop_timeout=120, volume_hold_timeout=900,
@@ -47,17 +44,15 @@
     group/warren.core.warren:
       context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"
     warren.core.warren_volume_hold:
-      name: "{{ volume_name }}"
       quiesce: "{{ volume_answers.volume_quiesce }}"
       exclusive: true
       stop_timeout: "{{ volume_answers.volume_stop_timeout }}"
       hold_timeout: "{{ volume_answers.volume_hold_timeout }}"
       wait_timeout: "{{ volume_answers.volume_wait_timeout }}"
     warren.core.warren_volume_restore:
-      src: "{{ volume_archive }}"
       passphrase: "{{ warren_backup_passphrase | default(omit, true) }}"
       passphrase_file: "{{ warren_backup_passphrase_file | default(omit, true) }}"
-      config: "{{ volume_host_config }}"
+      config: "{{ volume_host_config | default(omit) }}"
   tasks:
     - name: Look up the volume
       warren.core.warren_volume_info:
@@ -77,63 +72,19 @@
              'volume ' ~ volume_name ~ ' is not assigned to a node; choose one with -e volume_node=…' }}
         quiet: true
 
-    - name: Verify the backup and the connection to the target node
-      warren.core.warren_volume_restore:
-        volume:
-          name: "{{ volume_name }}"
-          node: "{{ volume_target }}"
-          directory: "{{ volume_name }}.{{ volume_here.id | default('') }}"
-      delegate_to: "{{ volume_host }}"
-      vars: {ansible_python_interpreter: "{{ volume_host_python }}"}
-      check_mode: true
-      changed_when: false
-      register: volume_planned
-
-    - name: Create the volume
-      warren.core.warren_volume:
-        name: "{{ volume_name }}"
-        node: "{{ volume_target }}"
-      vars: {ansible_connection: warren.core.control_node}
-      when: not volume_found.exists
-
-    - name: Restore the backup into the volume
-      when: volume_found.exists or not ansible_check_mode
-      block:
-        - name: Check that the volume's tasks can be quiesced
-          warren.core.warren_volume_hold:
-            state: checked
-          vars: {ansible_connection: warren.core.control_node}
-          register: volume_checked
-
-        - name: Restore the volume while no task is using it
-          block:
-            - name: Quiesce the tasks that use the volume
-              warren.core.warren_volume_hold:
-                state: held
-              vars: {ansible_connection: warren.core.control_node}
-
-            - name: Replace the volume's contents with the backup
-              warren.core.warren_volume_restore:
-                volume: "{{ volume_checked.volume | combine({'node': volume_target}) }}"
-              delegate_to: "{{ volume_host }}"
-              vars: {ansible_python_interpreter: "{{ volume_host_python }}"}
-
-            - name: Assign the volume to the target node
-              warren.core.warren_volume:
-                name: "{{ volume_name }}"
-                state: released
-                node: "{{ volume_target }}"
-              vars: {ansible_connection: warren.core.control_node}
-              when: (volume_moves or volume_here.node_left | default(false)) and not ansible_check_mode
-          always:
-            - name: Resume the tasks that use the volume
-              warren.core.warren_volume_hold:
-                state: given_back
-              vars: {ansible_connection: warren.core.control_node}
+    - name: Restore the volume
+      ansible.builtin.import_tasks: tasks/restore_volumes.yml
+      vars:
+        volumes_wanted:
+          - name: "{{ volume_name }}"
+            src: "{{ volume_archive }}"
+            node: "{{ volume_target }}"
+            creates: "{{ not volume_found.exists }}"
+            assigns: "{{ volume_moves or volume_here.node_left | default(false) }}"
 
     - name: Show the restore details
       ansible.builtin.debug:
         msg:
           volume: "{{ volume_name }} on {{ volume_target }}"
-          replaced: "{{ volume_planned.replaced }}"
-          backup: "{{ volume_planned.backup }}"
+          replaced: "{{ volumes_verified.results[0].replaced }}"
+          backup: "{{ volumes_verified.results[0].backup }}"

@@ -37,6 +37,7 @@ class ActionModule(VolumeAction):
         "quiesce": {"type": "str", "choices": ["stop", "exec", "none"], "required": True},
         "dest": {"type": "path", "required": True},
         "keep": {"type": "int", "default": 0},
+        "skip_unused": {"type": "bool", "default": False},
     }
 
     def act(self, arguments: dict[str, Any]) -> dict[str, Any]:
@@ -49,7 +50,8 @@ class ActionModule(VolumeAction):
         path = directory / volume_backups.name_for(volume["name"], now)
         prunable = partial(volume_backups.prunable, directory, volume["cluster_id"], volume["name"])
         old = retention.displaced(path, keep, prunable)
-        self.step("check")
+        if self.step("check").get("unused"):
+            return {"file": "", "backup": {}, "changed_while_read": False, "pruned": []}
         metadata: dict[str, Any] = {}
         changed_while_read = False
         if not self._task.check_mode:

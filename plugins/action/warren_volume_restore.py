@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.warren.core.plugins.module_utils.host.volume_transfer import PHASES
 from ansible_collections.warren.core.plugins.plugin_utils.volume_steps import VolumeAction
 
 with contextlib.suppress(ImportError):  # plugin_utils/volume_steps.py reports the error.
@@ -24,11 +25,18 @@ with contextlib.suppress(ImportError):  # plugin_utils/volume_steps.py reports t
 
 class ActionModule(VolumeAction):
     MODULE = "warren.core.warren_volume_restore"
-    ARGUMENTS = {"src": {"type": "path", "required": True}}
+    ARGUMENTS = {
+        "src": {"type": "path", "required": True},
+        "phase": {"type": "str", "choices": PHASES, "default": "all"},
+    }
 
     def act(self, arguments: dict[str, Any]) -> dict[str, Any]:
         """Replaces the contents of the volume with those of the backup file."""
         path = Path(arguments["src"])
+        if arguments["phase"] in ("commit", "discard"):
+            if not self._task.check_mode:
+                self.step(arguments["phase"])
+            return {"changed": True}
         checked = volume_backups.check(path, self.passphrase(arguments))
         if checked.seal is None:
             raise AssertionError("a backup that was verified with its passphrase must have a key")

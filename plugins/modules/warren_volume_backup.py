@@ -10,9 +10,9 @@ module: warren_volume_backup
 short_description: Back up a local volume to an encrypted file on the control node
 version_added: 0.1.0
 description:
-  - Implements one step of the C(backup-volume.yml) playbook. Use that playbook for backups. This
-    module does not stop or notify the tasks that use the volume. M(warren.core.warren_volume_hold)
-    does that.
+  - Implements one step of the C(backup-volume.yml) and C(backup-stack.yml) playbooks. Use those
+    playbooks for backups. This module does not stop or notify the tasks that use the volume.
+    M(warren.core.warren_volume_hold) does that.
   - Runs on the node that stores the volume, usually through C(delegate_to). The file is written
     atomically on the control node. It preserves ownership, permissions, timestamps, links, extended
     attributes, ACLs and sparse files.
@@ -54,6 +54,13 @@ options:
         are removed once the new one is complete. V(0) retains all.
     type: int
     default: 0
+  skip_unused:
+    description:
+      - Whether to succeed without a file if nothing has been written to the volume yet. Missing
+        data is always an error.
+    type: bool
+    default: false
+    version_added: 0.4.0
   config:
     description: Path of the agent's configuration file on the node.
     type: path
@@ -106,7 +113,9 @@ EXAMPLES = r"""
 
 RETURN = r"""
 file:
-  description: Path of the backup file that was written, or would be in check mode.
+  description:
+    Path of the backup file that was written, or would be in check mode. Empty for a volume that
+    O(skip_unused) has skipped.
   returned: success
   type: str
 backup:
@@ -142,6 +151,7 @@ def main() -> None:
             "quiesce": {"type": "str", "choices": ["stop", "exec", "none"], "required": True},
             "dest": {"type": "path", "required": True},
             "keep": {"type": "int", "default": 0},
+            "skip_unused": {"type": "bool", "default": False},
             "step": {
                 "type": "str",
                 "choices": ["check", "begin", "piece", "end", "forget"],
@@ -162,6 +172,9 @@ def run_step(params: dict[str, Any]) -> dict[str, Any]:
     from warren.store import archives, volume_backup
 
     spool, directory = volume_transfer.volume_paths(params)
+    may_skip = params["skip_unused"] and not params["volume"].get("has_held_data")
+    if params["step"] == "check" and may_skip and not directory.exists():
+        return {"changed": False, "unused": True}
     if params["step"] in ("check", "begin"):
         if hasattr(volume_transfers, "require_data"):
             volume_transfers.require_data(membership.read_config(params["config"]), directory)

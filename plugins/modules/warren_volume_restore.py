@@ -10,8 +10,8 @@ module: warren_volume_restore
 short_description: Restore a local volume from a backup
 version_added: 0.1.0
 description:
-  - Implements one step of the C(restore-volume.yml) playbook. Use that playbook to restore a
-    volume.
+  - Implements one step of the C(restore-volume.yml) and C(restore-stack.yml) playbooks. Use those
+    playbooks to restore volumes.
   - Runs on the node that stores or will store the volume, usually through C(delegate_to). The
     backup is on the control node, and is fully verified there before the node is contacted.
   - The node decrypts the backup with a key that is unique to that file, unpacks it next to the
@@ -37,6 +37,16 @@ options:
   passphrase_file:
     description: Path of a file on the control node that contains the passphrase.
     type: path
+  phase:
+    description:
+      - V(all) restores the volume.
+      - V(stage) only unpacks the backup next to the volume. V(commit) then replaces the volume with
+        what was staged from the same O(src), and V(discard) deletes it. This lets you stage several
+        volumes before you replace any of them, and needs an agent of 0.4.0 or later.
+    type: str
+    choices: [all, stage, commit, discard]
+    default: all
+    version_added: 0.4.0
   config:
     description: Path of the agent's configuration file on the node.
     type: path
@@ -44,7 +54,7 @@ options:
   step:
     description: For internal use by the action plugin.
     type: str
-    choices: [check, begin, place, put, end, finish, forget]
+    choices: [check, begin, place, put, end, finish, commit, discard, forget]
     default: check
   number:
     description: For internal use by the action plugin.
@@ -86,11 +96,11 @@ EXAMPLES = r"""
 RETURN = r"""
 backup:
   description: Metadata of the backup, as M(warren.core.warren_volume_backup) returns it.
-  returned: success
+  returned: success, with O(phase=all) or O(phase=stage)
   type: dict
 replaced:
   description: Whether the volume's directory already existed on the node.
-  returned: success
+  returned: success, with O(phase=all) or O(phase=stage)
   type: bool
 """
 
@@ -108,9 +118,20 @@ def main() -> None:
         {
             **volume_transfer.ARGUMENTS,
             "src": {"type": "path", "required": True},
+            "phase": {"type": "str", "choices": volume_transfer.PHASES, "default": "all"},
             "step": {
                 "type": "str",
-                "choices": ["check", "begin", "place", "put", "end", "finish", "forget"],
+                "choices": [
+                    "check",
+                    "begin",
+                    "place",
+                    "put",
+                    "end",
+                    "finish",
+                    "commit",
+                    "discard",
+                    "forget",
+                ],
                 "default": "check",
             },
         },
@@ -124,8 +145,14 @@ def main() -> None:
 def run_step(params: dict[str, Any]) -> dict[str, Any]:
     """Performs one restore step and returns its result to the action plugin."""
     from warren.bootstrap import volume_transfers
+    from warren.model.errors import FailedPrecondition
 
     spool, directory = volume_transfer.volume_paths(params)
+    if params["phase"] != "all" and not hasattr(volume_transfers, "stage"):
+        raise FailedPrecondition(
+            f"the agent on {params['volume']['node']} is too old to restore several volumes "
+            "together: upgrade the cluster, or restore each volume separately"
+        )
     match params["step"]:
         case "check":
             return {"changed": False, "exists": directory.is_dir()}
@@ -138,6 +165,12 @@ def run_step(params: dict[str, Any]) -> dict[str, Any]:
         case "end":
             spool.place_for(params["number"])
             spool.put_end(params["number"])
+        case "finish" if params["phase"] == "stage":
+            volume_transfers.stage(spool, directory, params["src"])
+        case "commit":
+            volume_transfers.commit(spool, directory, params["src"])
+        case "discard":
+            volume_transfers.discard(directory)
         case "finish":
             volume_transfers.finish_unpacking(spool, directory)
         case "forget":

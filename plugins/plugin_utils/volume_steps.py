@@ -8,7 +8,7 @@ from __future__ import annotations
 import contextlib
 from typing import Any
 
-from ansible.errors import AnsibleActionFail
+from ansible.errors import AnsibleActionFail, AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
 from ansible_collections.warren.core.plugins.module_utils import imports
 from ansible_collections.warren.core.plugins.module_utils.host.volume_transfer import SHARED
@@ -45,6 +45,10 @@ class VolumeAction(ActionBase):
             return {**result, **self.act(arguments)}
         except WarrenError as error:
             raise AnsibleActionFail(str(error)) from None
+        except AnsibleConnectionFailure as error:
+            # For an unreachable host, Ansible would skip the `always` that resumes the tasks.
+            node = arguments["volume"]["node"]
+            raise AnsibleActionFail(f"node {node} is unreachable: {error}") from None
 
     def act(self, arguments: dict[str, Any]) -> dict[str, Any]:
         """Performs the transfer. Subclasses implement this."""

@@ -46,7 +46,7 @@ def run(playbook: Play, warm: Path, volumes: Path, tmp_path: Path) -> Run:
     dest = tmp_path / "backups"
     dest.mkdir()
 
-    def play(which: str, *flags: str, **variables: Any) -> PlayResult:
+    def play(which: str, *flags: str, of: str = "volume", **variables: Any) -> PlayResult:
         given = {
             "volume_name": "pg-data",
             "volume_dest": str(dest),
@@ -57,7 +57,7 @@ def run(playbook: Play, warm: Path, volumes: Path, tmp_path: Path) -> Run:
         }
         file = tmp_path / "variables.json"
         file.write_text(json.dumps(given))
-        return playbook(f"{which}-volume.yml", "-i", str(inventory), "-e", f"@{file}", *flags)
+        return playbook(f"{which}-{of}.yml", "-i", str(inventory), "-e", f"@{file}", *flags)
 
     return play
 
@@ -151,6 +151,21 @@ def test_a_failed_backup_restarts_the_service(
     assert "volume pg-data is already being backed up or restored" in failed.output
     assert backups_in(tmp_path) == []
     assert (replicas(manager), labels(manager)) == (1, {"mine": "1"})
+
+
+def test_a_host_that_becomes_unreachable_is_a_failure_after_which_always_runs(
+    play: Play, tmp_path: Path
+) -> None:
+    """Ansible skips `always`, and so the resumption of the tasks, for an unreachable host."""
+    volume = {"name": "db", "node": "m1", "directory": "db.1", "cluster_id": "c1"}
+    options = {"volume": volume, "quiesce": "stop", "dest": str(tmp_path), "passphrase": SECRET}
+
+    (result,) = play(
+        task("warren_volume_backup", options, vars={"ansible_connection": "ssh"})
+    ).results
+
+    assert (result.get("failed"), result.get("unreachable")) == (True, None)
+    assert result["msg"].startswith("node m1 is unreachable: ")
 
 
 def test_a_run_restores_the_service_that_a_killed_run_stopped(

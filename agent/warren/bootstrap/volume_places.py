@@ -2,6 +2,7 @@
 
     <state_dir>/volume-transfers/<name>    the spool that an archive passes through
     <volumes_dir>/.<name>.<id>.restored    the unpacked data; after the swap, the old data
+    <volumes_dir>/.<name>.<id>.*.staged    the unpacked data, while other volumes are unpacked
     <volumes_dir>/.<name>.<id>.leaving     the same directory while it is being deleted
 
 The Ansible modules use these through volume_transfers.py. The agent calls `remove_leftovers` when
@@ -10,6 +11,7 @@ possibly one of these directories. Volume names never begin with a dot, so this 
 volume.
 """
 
+import hashlib
 import os
 import shutil
 from collections.abc import Iterator
@@ -36,6 +38,12 @@ def beside(directory: Path) -> Path:
     return directory.with_name(f".{directory.name}.restored")
 
 
+def staged(directory: Path, source: str) -> Path:
+    """Returns the directory in which the data from the archive `source` waits for the swap."""
+    digest = hashlib.sha256(os.fsencode(source)).hexdigest()[:12]
+    return directory.with_name(f".{directory.name}.{digest}.staged")
+
+
 def remove_leftovers(config: Config) -> tuple[Path, ...]:
     """Removes the leftovers of interrupted transfers whose process has exited.
 
@@ -50,7 +58,7 @@ def remove_leftovers(config: Config) -> tuple[Path, ...]:
             continue  # The transfer is still running.
         try:
             for part in _parts(config, name):
-                _remove(part)
+                remove_part(part)
                 removed.append(part)
         finally:
             os.close(lock)
@@ -58,7 +66,7 @@ def remove_leftovers(config: Config) -> tuple[Path, ...]:
     return tuple(removed)
 
 
-def _remove(part: Path) -> None:
+def remove_part(part: Path) -> None:
     """Renames a directory, then deletes it.
 
     A concurrent restore that is about to swap it in therefore gets either the complete directory or
@@ -72,7 +80,7 @@ def _remove(part: Path) -> None:
 
 
 def _parts(config: Config, name: str) -> Iterator[Path]:
-    for suffix in ("leaving", "restored"):
+    for suffix in ("leaving", "restored", "staged"):
         yield from sorted(config.volumes_dir.glob(f".{name}.*.{suffix}"))
 
 

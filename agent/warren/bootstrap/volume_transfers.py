@@ -3,7 +3,7 @@
 The warren_volume_backup and warren_volume_restore modules call this on the node, one step at a
 time, while a separate process packs or unpacks (volume_packing.py). Restored data is unpacked next
 to the volume's directory and then swapped in atomically, so the volume has either the old or the
-new data, never a mix.
+new data, never a mix. A restore of several volumes stages all of them before it commits the first.
 """
 
 import base64
@@ -17,7 +17,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from warren import files
-from warren.bootstrap import volume_packing
+from warren.bootstrap import volume_packing, volume_places
 from warren.bootstrap.volume_packing import PackRequest
 from warren.bootstrap.volume_places import beside
 from warren.bootstrap.volume_spool import Spool
@@ -69,6 +69,7 @@ def begin_unpacking(spool: Spool, directory: Path, key: bytes) -> None:
     """
     _refuse_used(directory)
     directory.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    discard(directory)
     _start_process(
         spool,
         PackRequest(
@@ -87,6 +88,37 @@ def finish_unpacking(spool: Spool, directory: Path) -> None:
     On failure, it raises FailedPrecondition and leaves the directory unchanged.
     """
     spool.wait_end()
+    _swap_in(directory)
+
+
+def stage(spool: Spool, directory: Path, source: str) -> None:
+    """Keeps the data that was unpacked from the archive `source` for `commit`."""
+    spool.wait_end()
+    beside(directory).rename(volume_places.staged(directory, source))
+
+
+def commit(spool: Spool, directory: Path, source: str) -> None:
+    """Replaces the directory with its staged data, or raises FailedPrecondition."""
+    lock = spool.begin()
+    try:
+        # The swap leaves the old data under the other name, where a repeated call cannot take it.
+        volume_places.staged(directory, source).rename(beside(directory))
+        _swap_in(directory)
+    except OSError as error:
+        message = f"cannot use the data that was unpacked for {directory}: {error.strerror}"
+        raise FailedPrecondition(message) from error
+    finally:
+        os.close(lock)
+        spool.remove()
+
+
+def discard(directory: Path) -> None:
+    """Deletes what any restore has staged for the directory."""
+    for part in directory.parent.glob(f".{directory.name}.*.staged"):
+        volume_places.remove_part(part)
+
+
+def _swap_in(directory: Path) -> None:
     _refuse_used(directory)
     new = beside(directory)
     # An empty directory without the mark would be taken for a mount point without its disk.

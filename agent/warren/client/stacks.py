@@ -14,6 +14,7 @@ from warren.client import waits
 from warren.model.declarations import Declaration, Ownership, PrunedObject
 from warren.model.errors import NotFound
 from warren.model.provenance import ObjectKey, ObjectKind
+from warren.model.services import ServiceSpec
 from warren.model.views import ServiceView
 from warren.reports.stack_reports import Stack as Stack
 from warren.reports.stack_reports import named as named
@@ -34,6 +35,12 @@ def read(client: "Client", name: str, *, stale: bool = False) -> Stack:
         with suppress(NotFound):  # The service was removed in the meantime.
             views.append(client.get_service(each.service.spec.name, stale=stale))
     return named(views, name)
+
+
+def specs(client: "Client", name: str) -> tuple[ServiceSpec, ...]:
+    """Returns the specs of the stack's services, which are none if it is not deployed."""
+    found = (each for each in of_services(client.list_services(summary=True)) if each.name == name)
+    return tuple(view.service.spec for stack in found for view in stack.services)
 
 
 def remove(

@@ -7,11 +7,12 @@ While some manager is too old for holds, the volume's services are scaled to zer
 replica counts are first saved in the volume's labels, as earlier releases always did, and `start`
 restores whatever these labels name.
 
-backup-volume.yml and restore-volume.yml use these steps through the warren_volume_hold module.
+The playbooks that back up and restore volumes and stacks use these steps through the
+warren_volume_hold module.
 """
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
@@ -64,6 +65,17 @@ class Holding:
         return self.view.volume.hold is not None or bool(self.view.volume.scaled_down)
 
     @property
+    def name(self) -> str:
+        """The volume's name."""
+        return self.view.volume.spec.name
+
+    @property
+    def is_restoring(self) -> bool:
+        """True if a restore may have replaced only some of the volumes that belong together."""
+        hold = self.view.volume.hold
+        return hold is not None and hold.restoring
+
+    @property
     def stopped(self) -> Mapping[str, int]:
         """Returns the services that `stop` affects, with their replica counts."""
         return {name: number for name, number in self.replicas.items() if number}
@@ -102,7 +114,7 @@ def check(holding: Holding, quiesce: Quiesce, *, exclusive: bool = False) -> Non
         raise FailedPrecondition(f"volume {name} is being removed")
     if volume.move is not None and volume.move.live:
         raise FailedPrecondition(f"volume {name} {volume.move.summary}; wait for the move to end")
-    if view.data_missing and not exclusive:
+    if (view.data_missing or holding.is_restoring) and not exclusive:
         raise FailedPrecondition(view.trouble)
     if quiesce is Quiesce.STOP:
         for service in holding.services:
@@ -136,39 +148,103 @@ def stop(
 
     With a `hold_timeout`, the tasks start again if no node copies the volume within that time.
     """
-    name = holding.view.volume.spec.name
-    if holding.scales:
-        _set_replica_labels(client, name, holding.stopped)
-        for service in holding.stopped:
-            _scale(client, service, 0)
-    else:
-        client.hold_volume(name, timeout=timeout + hold_timeout if hold_timeout else hold_timeout)
+    stop_all(client, (holding,), timeout=timeout, hold_timeout=hold_timeout)
+
+
+def stop_all(
+    client: "Client",
+    holdings: Sequence[Holding],
+    *,
+    timeout: timedelta,
+    hold_timeout: timedelta = timedelta(),
+    group: str = "",
+    restoring: bool = False,
+) -> None:
+    """Is `stop` for several volumes, whose tasks stop at the same time.
+
+    The holds of a `group` last while any of its volumes is copied. With `restoring`, they never end
+    by themselves.
+    """
+    lasts = timeout + hold_timeout if hold_timeout else hold_timeout
+    for each in holdings:
+        if each.scales:
+            _set_replica_labels(client, each.name, each.stopped)
+            for service in each.stopped:
+                _scale(client, service, 0)
+        else:
+            client.hold_volume(each.name, timeout=lasts, group=group, restoring=restoring)
     deadline = time.monotonic() + timeout.total_seconds()
-    while tasks := client.get_volume(name, usage=False).tasks:
-        if time.monotonic() > deadline:
-            after = format_duration(timeout)
-            raise WaitFailed(f"volume {name}: {', '.join(tasks)} did not stop within {after}")
-        time.sleep(_POLL_INTERVAL)
+    for each in holdings:
+        while tasks := client.get_volume(each.name, usage=False).tasks:
+            if time.monotonic() > deadline:
+                after = format_duration(timeout)
+                message = f"volume {each.name}: {', '.join(tasks)} did not stop within {after}"
+                raise WaitFailed(message)
+            time.sleep(_POLL_INTERVAL)
+
+
+def check_still_held(holding: Holding) -> None:
+    """Raises FailedPrecondition if a task may have used the volume since `stop`."""
+    if holding.view.tasks or not (holding.scales or holding.is_held):
+        raise FailedPrecondition(
+            f"the hold of volume {holding.name} has ended too early, so the copies may be from "
+            "different moments: run the backup again"
+        )
 
 
 def start(client: "Client", holding: Holding, *, timeout: timedelta) -> tuple[str, ...]:
     """Reverses `stop`, waits for the services that it starts, and returns their names.
 
     Raises WaitFailed if they do not converge; the volume is no longer held by then. It does not
-    wait for a service that another volume keeps from starting.
+    wait for a service that another volume or a missing image keeps from starting.
     """
-    name = holding.view.volume.spec.name
-    started = resume(client, name)
-    others = (each for each in client.list_volumes(usage=False) if each.volume.spec.name != name)
-    blocked = {s for each in others if each.volume.hold or each.data_missing for s in each.services}
-    for spec in (each.service.spec for each in holding.services):
-        if spec.name not in started or spec.name in blocked or spec.is_job:
+    return start_all(client, (holding,), timeout=timeout)
+
+
+def start_all(
+    client: "Client",
+    holdings: Sequence[Holding],
+    *,
+    timeout: timedelta,
+    warn: Callable[[str], object] = lambda _: None,
+) -> tuple[str, ...]:
+    """Is `start` for several volumes. `warn` gets a line for each service that cannot start yet."""
+    names = [each.name for each in holdings]
+    started = resume_all(client, names)
+    obstacles = _obstacles(client, names)
+    specs = {view.service.spec.name: view.service.spec for e in holdings for view in e.services}
+    for name, spec in sorted(specs.items()):
+        if name not in started or spec.is_job:
             continue
-        if spec.is_global:  # Its tasks on other nodes can never have the volume.
-            _wait_one_ready(client, spec.name, timeout)
+        if obstacle := obstacles.get(f"service {name}"):
+            warn(f"{name} cannot start yet: {obstacle}")
+        elif spec.is_global:  # Its tasks on other nodes can never have the volume.
+            _wait_one_ready(client, name, timeout)
         else:
-            waits.wait_service(client, spec.name, timeout=timeout)
+            waits.wait_service(client, name, timeout=timeout)
     return started
+
+
+def group_of(client: "Client", holding: Holding) -> tuple[str, ...]:
+    """Returns the names of the volume and of those that are held together with it."""
+    own = holding.view.volume.hold
+    if own is None or not own.group:
+        return (holding.name,)
+    volumes = (view.volume for view in client.list_volumes(usage=False))
+    return tuple(each.spec.name for each in volumes if each.hold and each.hold.group == own.group)
+
+
+def resume_all(client: "Client", names: Sequence[str]) -> tuple[str, ...]:
+    """Is `resume` for several volumes. It raises the first error after it has tried them all."""
+    started, errors = set[str](), []
+    for name in names:
+        try:
+            started.update(resume(client, name))
+        except WarrenError as error:
+            errors.append(error)
+    if errors:
+        raise errors[0]
+    return tuple(sorted(started))
 
 
 def resume(client: "Client", name: str) -> tuple[str, ...]:
@@ -218,6 +294,18 @@ def run(
     if errors:
         raise FailedPrecondition(f"{' '.join(command)}: {'; '.join(errors)}")
     return outputs
+
+
+def _obstacles(client: "Client", resumed: Sequence[str]) -> dict[str, str]:
+    """Returns what keeps services from starting until a person acts, by `service NAME`."""
+    found = {}
+    with suppress(WarrenError):  # The first releases have no pushed images.
+        for image in (each for each in client.list_pushed_images() if not each.nodes):
+            found |= dict.fromkeys(image.used_by, "no node has its image: deploy or push it again")
+    for view in client.list_volumes(usage=False):
+        if view.volume.spec.name not in resumed and (view.volume.hold or view.data_missing):
+            found |= {f"service {name}": view.trouble for name in view.services}
+    return found
 
 
 def _wait_one_ready(client: "Client", service: str, timeout: timedelta) -> None:

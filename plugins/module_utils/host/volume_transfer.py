@@ -21,6 +21,8 @@ SHARED: dict[str, Any] = {
     "config": {"type": "path", "default": membership.CONFIG_PATH},
 }
 """The user-facing options, which both the action plugins and the modules accept."""
+PHASES = ["all", "stage", "commit", "discard"]
+"""The parts of a restore that one call of warren_volume_restore can perform."""
 ARGUMENTS: dict[str, Any] = {
     **SHARED,
     "number": {"type": "int", "default": 0},

@@ -213,14 +213,15 @@ def release(options: Options) -> int:
 
 
 def resume(options: Options) -> int:
-    """Ends the hold of a volume."""
+    """Ends the hold of a volume, and of those that are held together with it."""
     from warren.client import volume_holding
 
     name = options.name
     with common.client(options) as client:
-        is_held = volume_holding.find(client, name).is_held
+        holding = volume_holding.find(client, name)
+        is_held, names = holding.is_held, volume_holding.group_of(client, holding)
         if is_held and not options.dry_run:
-            volume_holding.resume(client, name)
+            volume_holding.resume_all(client, names)
     outcome = "no longer held" if is_held else "not held"
-    line = f"{name}: {outcome}{common.dry_run_mark(options)}"
+    line = f"{', '.join(names)}: {outcome}{common.dry_run_mark(options)}"
     return common.show_result(options, {"name": name, "changed": is_held}, line)
