@@ -118,6 +118,7 @@ def test_runs_the_playbook_with_literal_variables(
         ("restore --volume db old", "volume db in cluster shop and replaces its data: add --yes"),
         ("restore --stack a old", "add --yes"),
         ("restore --stack a old root@box -y", "apply only to a restore of the cluster's state"),
+        ("upgrade -e warren_context=other", "warren_context is set by the command"),
         ("restore missing", "missing does not exist"),
         ("backup . -e warren_backup_passphrase=hunter2", "--passphrase-file"),
         ("backup --volume a . -e volume_name=b", "volume_name is set by the command"),

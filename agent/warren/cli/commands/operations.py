@@ -147,10 +147,15 @@ def _restore_cluster(options: Options) -> int:
         request, name=name, directory=options.inventory, operation=operation
     )
     login = playbook_options.login(options)
-    with _progress() as progress:
+    with _progress(operation) as progress:
         outcome = work.carry_out(login, progress, dry_run=options.dry_run)
     common.print_text(options, *outcome.diff.splitlines() * options.dry_run)
     _show(options, operation, name, outcome.changes, outcome.notes)
+    if options.hosts:
+        common.print_stderr(
+            f"warning: the settings in {work.directory} replace those of the backup: add any that "
+            "are missing with warren init -e or --email"
+        )
     return 0
 
 
@@ -165,7 +170,7 @@ def _operation(
     own = {name: str(value) for name, value in own.items()}
     if file := getattr(options, "passphrase_file", ""):
         own = {**own, "warren_backup_passphrase_file": str(playbook_options.absolute(file))}
-    if conflict := next((name for name in own if name in given), ""):
+    if conflict := next((name for name in (*own, "warren_context") if name in given), ""):
         raise InvalidInput(f"{conflict} is set by the command's own arguments", path="-e")
     return operations.Operation(
         command=playbook.replace("_", "-"),
@@ -201,13 +206,13 @@ def _run(options: Options, cluster: "Cluster", operation: "Operation") -> None:
     operation = dataclasses.replace(operation, variables=variables)
     # Without -i, Ansible would read the inventory that an ansible.cfg names.
     arguments = ["-i", str(cluster.inventory or ","), *["--check", "--diff"] * options.dry_run]
-    with operation.runner(ansible, login, cluster.name) as run, _progress() as progress:
+    with operation.runner(ansible, login, cluster.name) as run, _progress(operation) as progress:
         result = run(arguments, progress.report, "")
     _show(options, operation, cluster.name, result.changes, result.notes)
 
 
 @contextmanager
-def _progress() -> Iterator["PlaybookProgress"]:
+def _progress(operation: "Operation") -> Iterator["PlaybookProgress"]:
     from warren.cli.output.playbook_progress import PlaybookProgress
 
     try:
@@ -215,6 +220,8 @@ def _progress() -> Iterator["PlaybookProgress"]:
             yield progress
     except KeyboardInterrupt:
         common.print_stderr("warren: interrupted; run the same command again to finish")
+        if operation.command.startswith("backup-"):
+            common.print_stderr("To start stopped tasks at once, run: warren volume resume NAME")
         raise
 
 
