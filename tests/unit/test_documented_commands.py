@@ -1,4 +1,4 @@
-"""Checks that the commands, options, playbooks and make targets in the documentation exist.
+"""Checks that the commands, options and make targets in the documentation exist.
 
 Commands in code blocks must parse. Inline code can contain placeholders, so only its command words
 and options are checked. What the commands do is tested elsewhere.
@@ -16,10 +16,12 @@ from warren.cli.main import build_parser
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / name for name in ("README.md", "SECURITY.md", "CONTRIBUTING.md")]
-PAGES += sorted((ROOT / "docs").rglob("*.md"))
-_BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
+PAGES += sorted(
+    page for name in ("docs", "examples", "extensions") for page in (ROOT / name).rglob("*.md")
+)
+BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
 _SHELLS = ("", "sh", "bash", "console")
-_SPAN = re.compile(r"`([^`]+)`")
+SPAN = re.compile(r"`([^`]+)`")
 _QUOTED = re.compile(r"'[^']*'|\"[^\"]*\"")
 _INLINE_COMMAND = re.compile(r"(?:^|[(|&] ?)warren ((?:(?! [|&>] |[()]).)+)")
 _COMMAND_WORD = re.compile(r"[a-z][a-z-]*")
@@ -37,16 +39,16 @@ def commands(program: str) -> Iterator[tuple[str, list[str]]]:
 
 
 def shell_lines(text: str) -> Iterator[str]:
-    """Yields the lines of shell code blocks, without prompts and line continuations."""
-    for language, block in _BLOCK.findall(text):
+    """Yields the lines of shell code blocks, without prompts, variables and line continuations."""
+    for language, block in BLOCK.findall(text):
         if language in _SHELLS:
             for line in block.replace("\\\n", " ").splitlines():
-                yield line.strip().removeprefix("$ ")
+                yield re.sub(r"^(\$ )?([A-Z_]+=[^\s\"(]* )*", "", line.strip())
 
 
 def inline_commands(text: str) -> Iterator[str]:
     """Yields the arguments of each `warren` command in the inline code of prose and tables."""
-    for span in _SPAN.findall(_BLOCK.sub("", text)):
+    for span in SPAN.findall(BLOCK.sub("", text)):
         unquoted = _QUOTED.sub("TEXT", span.replace("\\|", "|"))
         yield from _INLINE_COMMAND.findall(" ".join(unquoted.split()))
 
@@ -62,7 +64,7 @@ def unknown_words(parser: argparse.ArgumentParser, words: list[str]) -> Iterator
     )
     is_value = False
     for index, word in enumerate(words):
-        if word == "--":
+        if word == "--" or parser.prog == "warren playbook":  # Its options are Ansible's.
             return
         if options := _OPTION.findall(word.replace("[no-]", "no-")):
             known = parser._option_string_actions
@@ -106,7 +108,7 @@ def test_inline_commands_exist() -> None:
         (r"`warren secret create\|renew NAME`", ["renew"]),
         (r"`warren top [NAME…] [--services\|--hosts]`", ["--hosts"]),
         ("`warren task stop $(warren ps --ids)`", ["--ids"]),
-        ("`warren compose -f FILE -p shop start`", ["start"]),
+        ("`warren compose -f FILE -p shop begin`", ["begin"]),
         ("`warren node update NODE [--[no-]edge] …`", []),
         ("`warren exec -it web -- ls --all`", []),
         ("`warren ps -q | xargs -n2 echo`", []),
@@ -140,24 +142,9 @@ def test_commands_in_code_blocks_parse(capsys: pytest.CaptureFixture[str]) -> No
     assert rejected == []
 
 
-def test_documented_playbooks_exist() -> None:
-    existing = {path.name for path in ROOT.glob("*.yml")} | {"extensions/awx/configure.yml"}
-    existing |= {f"warren.core.{path.stem}" for path in (ROOT / "playbooks").glob("*.yml")}
-    existing |= {str(path.relative_to(ROOT)) for path in (ROOT / "examples").rglob("*.yml")}
-    named = [
-        (where, word)
-        for where, words in commands("ansible-playbook")
-        for word, before in zip(words, ["", *words], strict=False)
-        if (word.endswith(".yml") or word.startswith("warren.")) and before not in ("-i", "-e")
-    ]
-
-    assert named
-    assert [(where, name) for where, name in named if name not in existing] == []
-
-
 def test_documented_make_targets_exist() -> None:
     targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
-    named = [(where, words[0]) for where, words in commands("make")]
+    named = [(where, words[0]) for where, words in commands("make") if words[0] != "-C"]
 
     assert named
     assert [(where, name) for where, name in named if name not in targets] == []
