@@ -47,6 +47,7 @@ build_ignore:
   - ansible.cfg
   - ARCHITECTURE.md
   - audit.yml
+  - backup-stack.yml
   - backup-volume.yml
   - backup.yml
   - blue-green-service.yml
@@ -85,6 +86,7 @@ build_ignore:
   - replace-node.yml
   - requirements
   - reset.yml
+  - restore-stack.yml
   - restore-volume.yml
   - restore.yml
   - rollback.yml

@@ -222,11 +222,14 @@ def test_a_playbook_runs_with_answers_as_text(
     assert SECRET not in ran.events
 
 
-def test_a_volume_is_backed_up_and_may_be_restored(server: Awx, manager: InMemoryManager) -> None:
+@pytest.mark.parametrize(("kind", "name"), [("volume", "data"), ("stack", "shop")])
+def test_a_volume_is_backed_up_and_may_be_restored(
+    server: Awx, manager: InMemoryManager, kind: str, name: str
+) -> None:
     with connect(endpoints=[server.environment["WARREN_ENDPOINTS"]]) as client:
         client.apply_volume(VolumeSpec(name="data"), ())
     mount = MountSpec(source="data", target="/data")
-    manager.put(ServiceSpec(name="pg", image="pg:1", mounts=(mount,)))
+    manager.put(ServiceSpec(name="pg", image="pg:1", stack="shop", mounts=(mount,)))
     directory = Path(tempfile.mkdtemp(dir=server.directory))
     (directory / "volumes" / manager.state.volumes["data"].directory).mkdir(parents=True)
     config = directory / "warren.toml"
@@ -235,19 +238,22 @@ def test_a_volume_is_backed_up_and_may_be_restored(server: Awx, manager: InMemor
         os.chown(path, awx.NOBODY, awx.NOBODY)
     answers = {
         "volume_name": "data",
-        "volume_dest": str(directory),
-        "volume_keep": "2",
+        "stack": "shop",
+        "stack_exclude": "",
+        "stack_node": "",
+        f"{kind}_dest": str(directory),
+        f"{kind}_keep": "2",
         "volume_quiesce": "stop",
         "volume_move": "no",
         "warren_backup_passphrase": SECRET,
     }
     host = {"volume_host_config": str(config), "volume_host_python": PYTHON}
 
-    saved = server.run("playbooks/backup_volume.yml", answers, extra_vars=host, hosts=HOSTS)
-    archives = [str(path) for path in directory.glob("data-*")]
-    answers["volume_archive"] = "".join(archives)
+    saved = server.run(f"playbooks/backup_{kind}.yml", answers, extra_vars=host, hosts=HOSTS)
+    archives = [str(path) for path in directory.glob(f"{name}-*")]
+    answers[f"{kind}_archive"] = "".join(archives)
     restored = server.run(
-        "playbooks/restore_volume.yml", answers, "--check", extra_vars=host, hosts=HOSTS
+        f"playbooks/restore_{kind}.yml", answers, "--check", extra_vars=host, hosts=HOSTS
     )
 
     assert [saved.code, restored.code] == [0, 0], saved.output + restored.output
@@ -256,7 +262,8 @@ def test_a_volume_is_backed_up_and_may_be_restored(server: Awx, manager: InMemor
 
 
 def test_every_playbook_is_tried() -> None:
-    tried = {job.split()[0] for job in JOBS} | {"backup_volume", "restore_volume"}
+    tried = {job.split()[0] for job in JOBS}
+    tried |= {"backup_volume", "restore_volume", "backup_stack", "restore_stack"}
 
     assert tried == {path.stem for path in (ROOT / "playbooks").glob("*.yml")}
 

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 
 from warren.client import Client
 from warren.core.images import views as image_views
-from warren.core.volumes import volume_data
+from warren.core.volumes import stack_volumes, volume_data
 from warren.model import units
 from warren.model.accesses import Access
 from warren.model.pushed_images import PushedImageView
@@ -142,6 +142,10 @@ def _volume_step(view: VolumeView, commands: Commands) -> dict[str, str]:
     for copy in view.copies:
         use = commands.warren(*release, "--node", copy.node, "--copy", copy.id)
         step[f"use the copy {name}.{copy.id} on {copy.node}"] = use
+    if volume.is_directory and (stack := stack_volumes.owning_stack(volume)):
+        step["restore a backup of its stack"] = commands.playbook(
+            "restore_stack", f"stack={stack}", "stack_archive=PATH"
+        )
     if volume.is_directory:
         target = ("volume_node=NODE", "volume_move=yes") if view.node_left else ()
         step["restore a backup"] = commands.playbook(

@@ -253,7 +253,7 @@ def missing_message(volume: Volume, *, node_left: bool = False) -> str:
     )
     if volume.is_directory:
         target = " -e volume_node=NODE -e volume_move=yes" if node_left else ""
-        playbook = f"restore-volume.yml -e volume_name={name} -e volume_archive=FILE{target}"
-        ways.append(f"restore a backup (ansible-playbook {playbook})")
+        restore = f"warren restore --volume {name} FILE{target}"
+        ways.append(f"restore a backup ({restore}, or warren restore --stack NAME PATH)")
     ways.append(f"start empty (warren volume release {name})")
     return f"{what}: {', or '.join(ways)}"

@@ -44,7 +44,6 @@ def application() -> Iterator[None]:
         sql("CREATE TABLE notes AS SELECT 'new' AS note")
         write("saved")
         CLUSTER.warren("backup", "--stack", "shop", BACKUPS, *INVENTORY)
-        CLUSTER.warren("backup", BACKUPS / "cluster.backup", *INVENTORY)
         yield
 
 
@@ -74,15 +73,19 @@ def test_a_project_is_restored_after_down_with_its_volumes() -> None:
     assert CLUSTER.warren_json("volume", "ls") == []
 
 
-def test_a_project_is_restored_over_a_fresh_deployment() -> None:
+def test_the_playbooks_restore_over_a_fresh_deployment_and_back_up_again() -> None:
     compose("up")
+    (first,) = BACKUPS.glob("shop-*.stack")
 
-    restore()
+    CLUSTER.play("restore-stack.yml", stack="shop", stack_archive=first)
+    CLUSTER.play("backup-stack.yml", stack="shop", stack_dest=BACKUPS, stack_keep=1)
 
     assert read() == SAVED
+    assert not first.exists()
 
 
 def test_a_project_is_restored_after_its_cluster() -> None:
+    CLUSTER.warren("backup", BACKUPS / "cluster.backup", *INVENTORY)
     for host in CLUSTER.hosts:
         CLUSTER.destroy_host(host)
     CLUSTER.boot(*CLUSTER.hosts)

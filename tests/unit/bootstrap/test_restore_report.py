@@ -9,6 +9,7 @@ from warren.bootstrap import restore_report
 from warren.bootstrap.restore_report import Commands, Gaps
 from warren.cli.main import build_parser
 from warren.client import connect
+from warren.model.provenance import Provenance
 from warren.model.pushed_images import PushedImage
 from warren.model.volumes import DataState, Volume
 from warren.state.cluster import ClusterState
@@ -66,6 +67,15 @@ def test_each_missing_item_has_its_commands() -> None:
             "remove it": f"warren --context demo image rm {IMAGE.digest}",
         },
     ]
+
+
+def test_a_volume_of_a_stack_can_be_restored_with_it() -> None:
+    owned = replace(used("db", "m1"), provenance=Provenance(owner="shop"))
+    gaps = restore_report.predict(a_state(nodes=[a_node("m1")], volumes=[owned]), {"m1": []})
+
+    (step,) = restore_report.steps(gaps, COMMANDS)
+
+    assert step["restore a backup of its stack"].endswith("-e stack=shop -e stack_archive=PATH")
 
 
 @pytest.mark.parametrize("is_checkout", [False, True])

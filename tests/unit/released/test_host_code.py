@@ -37,6 +37,7 @@ NOT_REACHED = {
     "plugins/modules/warren_restore.py": {"restore_report"},
     # The module asks for a newer agent.
     "plugins/module_utils/host/membership.py": {"StoreEngine", "check_store"},
+    "plugins/modules/warren_volume_restore.py": {"commit", "discard"},
     # This is a method of a class whose import is optional.
     "roles/reset/files/remove_tasks.py": {"clear"},
 }

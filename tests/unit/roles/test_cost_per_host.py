@@ -19,7 +19,7 @@ ALL_HOSTS = re.compile(
 ONLY_MANAGERS = {"__agent_live_managers", "__cluster_creates", "__cluster_identities"}
 """The variables that read all hosts only when they are evaluated for a manager."""
 FEW_HOSTS = (
-    *("backup_volume.yml", "restore_volume.yml", "maintain_node.yml", "remove_node.yml"),
+    *("backup_volumes.yml", "restore_volumes.yml", "maintain_node.yml", "remove_node.yml"),
     *("blue_green_service.yml", "canary_service.yml"),
 )
 """The playbooks that run on the control node, or only on the hosts that the user names."""

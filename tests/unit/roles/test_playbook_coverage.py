@@ -19,6 +19,7 @@ SUITES = (
     "tests/hosts/upgrade",
     "tests/hosts/etcd",
     "tests/hosts/nodes/m2",
+    "tests/hosts/recovery",
 )
 PARTIAL_RUNS = {"--check", "--syntax-check", "--tags", "--skip-tags", "--start-at-task"}
 

@@ -8,10 +8,10 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from warren.model import containers, image_volumes
-from warren.model.errors import FailedPrecondition
+from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.services import ServiceSpec
 from warren.model.views import VolumeView
-from warren.model.volumes import MountKind, VolumeSpec
+from warren.model.volumes import MountKind, Volume, VolumeSpec
 from warren.state import mounts
 
 
@@ -29,19 +29,25 @@ def members(
     stack: str, services: Sequence[ServiceSpec], volumes: Iterable[VolumeView]
 ) -> tuple[VolumeView, ...]:
     """Returns the volumes that the stack owns or its services mount, also in stopped slots."""
+    if not stack:
+        raise InvalidInput("must not be empty", path="stack")
     names = {spec.name for spec in services}
     mounted = [mount for spec in services for mount in containers.all_mounts(spec)]
 
     def belongs(view: VolumeView) -> bool:
-        spec, provenance = view.volume.spec, view.volume.provenance
         return (
-            (provenance is not None and provenance.owner == stack)
-            or spec.labels.get(image_volumes.STACK_LABEL) == stack
+            owning_stack(view.volume) == stack
             or not names.isdisjoint(view.services)
-            or any(mounts.provides(mount, spec.name) for mount in mounted)
+            or any(mounts.provides(mount, view.volume.spec.name) for mount in mounted)
         )
 
     return tuple(view for view in volumes if not view.volume.removing and belongs(view))
+
+
+def owning_stack(volume: Volume) -> str:
+    """Returns the stack that keeps the volume even without services, or an empty string."""
+    owner = volume.provenance.owner if volume.provenance is not None else ""
+    return owner or volume.spec.labels.get(image_volumes.STACK_LABEL, "")
 
 
 def host_paths(services: Iterable[ServiceSpec]) -> Iterator[str]:

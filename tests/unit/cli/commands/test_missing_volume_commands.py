@@ -43,8 +43,8 @@ def test_the_task_waits_until_the_data_is_back(
 
     reason = (
         f"the data of volume data is missing on {volume.node_name} ({volume.directory}): mount its "
-        "disk, or restore a backup (ansible-playbook restore-volume.yml -e volume_name=data -e "
-        "volume_archive=FILE), or start empty (warren volume release data)"
+        "disk, or restore a backup (warren restore --volume data FILE, or warren restore --stack "
+        "NAME PATH), or start empty (warren volume release data)"
     )
     assert waiting == [("pending", "")]
     assert reason in tasks.out
