@@ -27,6 +27,7 @@ POLLING_MODULES = (
     "host_runtime",
     "client",
     "loop_monitor",
+    "one_off_remover",
     "autoscaler",
     "border",
     "border_probe",

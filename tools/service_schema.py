@@ -33,9 +33,9 @@ DOCUMENTATION = ROOT / "plugins/doc_fragments/service.py"
 ROUTE_ARGUMENTS = ROOT / "plugins/module_utils/api/route_arguments.py"
 ROUTE_DOCUMENTATION = ROOT / "plugins/doc_fragments/route.py"
 
-NO_OPTIONS = ("name", "registry_auth")
-"""The fields without a generated option. `name` is declared by hand; `registry_auth` is
-obsolete.
+NO_OPTIONS = ("name", "registry_auth", "one_off")
+"""The fields without a generated option. `name` is declared by hand, `registry_auth` is obsolete,
+and only `warren compose run` sets `one_off`.
 """
 _IMMUTABLE = ("name", "mode")
 """The fields outside the task template that cannot be changed at all."""

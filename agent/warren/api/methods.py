@@ -163,6 +163,8 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "ExecAsUser", USERS, changes=True, repeatable=False),
     Method("Control", "ExecStreamAsUser", USERS, changes=True, repeatable=False),
     Method("Control", "Copy", USERS, changes=True, repeatable=False),
+    Method("Control", "PortForward", USERS, changes=True, repeatable=False),
+    Method("Control", "Attach", DEPLOYERS, changes=True, repeatable=False),
     Method("Control", "FillVolume", DEPLOYERS, changes=True, repeatable=False),
     Method("Control", "StopTask", DEPLOYERS, changes=True),
     Method("Control", "Backup", frozenset({OPERATOR, BACKUP})),

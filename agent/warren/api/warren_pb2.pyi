@@ -2566,6 +2566,35 @@ class TrafficPolicy(_message.Message):
 Global___TrafficPolicy: _TypeAlias = TrafficPolicy  # noqa: Y015
 
 @_typing.final
+class OneOff(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERVICE_FIELD_NUMBER: _builtins.int
+    PEERS_FIELD_NUMBER: _builtins.int
+    ATTACHED_FIELD_NUMBER: _builtins.int
+    KEEP_FIELD_NUMBER: _builtins.int
+    service: _builtins.str
+    attached: _builtins.bool
+    keep: _builtins.bool
+    @_builtins.property
+    def peers(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        service: _builtins.str = ...,
+        peers: _abc.Iterable[_builtins.str] | None = ...,
+        attached: _builtins.bool = ...,
+        keep: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attached", b"attached", "keep", b"keep", "peers", b"peers", "service", b"service"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___OneOff: _TypeAlias = OneOff  # noqa: Y015
+
+@_typing.final
 class TaskTemplate(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2628,6 +2657,7 @@ class TaskTemplate(_message.Message):
     HOST_IPC_FIELD_NUMBER: _builtins.int
     IDENTITY_FIELD_NUMBER: _builtins.int
     PROXY_FIELD_NUMBER: _builtins.int
+    ONE_OFF_FIELD_NUMBER: _builtins.int
     STACK_FIELD_NUMBER: _builtins.int
     STATEFUL_FIELD_NUMBER: _builtins.int
     PLACEHOLDERS_FIELD_NUMBER: _builtins.int
@@ -2688,6 +2718,8 @@ class TaskTemplate(_message.Message):
     @_builtins.property
     def proxy(self) -> Global___ProxySettings: ...
     @_builtins.property
+    def one_off(self) -> Global___OneOff: ...
+    @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___SecretReference]: ...
     @_builtins.property
     def configs(self) -> _containers.RepeatedCompositeFieldContainer[Global___ConfigReference]: ...
@@ -2725,6 +2757,7 @@ class TaskTemplate(_message.Message):
         host_ipc: _builtins.bool = ...,
         identity: Global___IdentitySettings | None = ...,
         proxy: Global___ProxySettings | None = ...,
+        one_off: Global___OneOff | None = ...,
         stack: _builtins.str = ...,
         stateful: _builtins.bool = ...,
         placeholders: _builtins.bool = ...,
@@ -2744,14 +2777,16 @@ class TaskTemplate(_message.Message):
         network_mode: Global___NetworkMode.ValueType = ...,
         pushed: _builtins.bool = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_identity", b"_identity", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "drain_delay", b"drain_delay", "health", b"health", "identity", b"identity", "placement", b"placement", "proxy", b"proxy", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_identity", b"_identity", "_one_off", b"_one_off", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "drain_delay", b"drain_delay", "health", b"health", "identity", b"identity", "one_off", b"one_off", "placement", b"placement", "proxy", b"proxy", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_identity", b"_identity", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "mounts", b"mounts", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "placeholders", b"placeholders", "placement", b"placement", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_health", b"_health", "_identity", b"_identity", "_one_off", b"_one_off", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "architectures", b"architectures", "args", b"args", "command", b"command", "configs", b"configs", "drain_delay", b"drain_delay", "env", b"env", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "mounts", b"mounts", "network_mode", b"network_mode", "one_off", b"one_off", "oom_score_adj", b"oom_score_adj", "placeholders", b"placeholders", "placement", b"placement", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "resources", b"resources", "restart", b"restart", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__health: _TypeAlias = _typing.Literal["health"]  # noqa: Y015
     _WhichOneofArgType__health: _TypeAlias = _typing.Literal["_health", b"_health"]  # noqa: Y015
     _WhichOneofReturnType__identity: _TypeAlias = _typing.Literal["identity"]  # noqa: Y015
     _WhichOneofArgType__identity: _TypeAlias = _typing.Literal["_identity", b"_identity"]  # noqa: Y015
+    _WhichOneofReturnType__one_off: _TypeAlias = _typing.Literal["one_off"]  # noqa: Y015
+    _WhichOneofArgType__one_off: _TypeAlias = _typing.Literal["_one_off", b"_one_off"]  # noqa: Y015
     _WhichOneofReturnType__proxy: _TypeAlias = _typing.Literal["proxy"]  # noqa: Y015
     _WhichOneofArgType__proxy: _TypeAlias = _typing.Literal["_proxy", b"_proxy"]  # noqa: Y015
     _WhichOneofReturnType__registry_auth: _TypeAlias = _typing.Literal["registry_auth"]  # noqa: Y015
@@ -2760,6 +2795,8 @@ class TaskTemplate(_message.Message):
     def WhichOneof(self, oneof_group: _WhichOneofArgType__health) -> _WhichOneofReturnType__health | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__identity) -> _WhichOneofReturnType__identity | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__one_off) -> _WhichOneofReturnType__one_off | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__proxy) -> _WhichOneofReturnType__proxy | None: ...
     @_typing.overload
@@ -2875,6 +2912,7 @@ class ServiceSpec(_message.Message):
     HOST_IPC_FIELD_NUMBER: _builtins.int
     IDENTITY_FIELD_NUMBER: _builtins.int
     PROXY_FIELD_NUMBER: _builtins.int
+    ONE_OFF_FIELD_NUMBER: _builtins.int
     STACK_FIELD_NUMBER: _builtins.int
     STATEFUL_FIELD_NUMBER: _builtins.int
     PLACEHOLDERS_FIELD_NUMBER: _builtins.int
@@ -2969,6 +3007,8 @@ class ServiceSpec(_message.Message):
     @_builtins.property
     def proxy(self) -> Global___ProxySettings: ...
     @_builtins.property
+    def one_off(self) -> Global___OneOff: ...
+    @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___SecretReference]: ...
     @_builtins.property
     def configs(self) -> _containers.RepeatedCompositeFieldContainer[Global___ConfigReference]: ...
@@ -3030,6 +3070,7 @@ class ServiceSpec(_message.Message):
         host_ipc: _builtins.bool = ...,
         identity: Global___IdentitySettings | None = ...,
         proxy: Global___ProxySettings | None = ...,
+        one_off: Global___OneOff | None = ...,
         stack: _builtins.str = ...,
         stateful: _builtins.bool = ...,
         placeholders: _builtins.bool = ...,
@@ -3072,9 +3113,9 @@ class ServiceSpec(_message.Message):
         keep_image_volumes: _builtins.bool | None = ...,
         disposable_paths: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_keep_image_volumes", b"_keep_image_volumes", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "autoscale", b"autoscale", "drain_delay", b"drain_delay", "health", b"health", "identity", b"identity", "job", b"job", "keep_image_volumes", b"keep_image_volumes", "placement", b"placement", "proxy", b"proxy", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "traffic_policy", b"traffic_policy", "update", b"update"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_keep_image_volumes", b"_keep_image_volumes", "_one_off", b"_one_off", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "autoscale", b"autoscale", "drain_delay", b"drain_delay", "health", b"health", "identity", b"identity", "job", b"job", "keep_image_volumes", b"keep_image_volumes", "one_off", b"one_off", "placement", b"placement", "proxy", b"proxy", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "traffic_policy", b"traffic_policy", "update", b"update"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_keep_image_volumes", b"_keep_image_volumes", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "disposable_paths", b"disposable_paths", "drain_delay", b"drain_delay", "env", b"env", "export_to", b"export_to", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "job", b"job", "keep_image_volumes", b"keep_image_volumes", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "mtls", b"mtls", "name", b"name", "network_mode", b"network_mode", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "traffic_policy", b"traffic_policy", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_keep_image_volumes", b"_keep_image_volumes", "_one_off", b"_one_off", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "disposable_paths", b"disposable_paths", "drain_delay", b"drain_delay", "env", b"env", "export_to", b"export_to", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "job", b"job", "keep_image_volumes", b"keep_image_volumes", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "mtls", b"mtls", "name", b"name", "network_mode", b"network_mode", "one_off", b"one_off", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "traffic_policy", b"traffic_policy", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__autoscale: _TypeAlias = _typing.Literal["autoscale"]  # noqa: Y015
     _WhichOneofArgType__autoscale: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale"]  # noqa: Y015
@@ -3086,6 +3127,8 @@ class ServiceSpec(_message.Message):
     _WhichOneofArgType__job: _TypeAlias = _typing.Literal["_job", b"_job"]  # noqa: Y015
     _WhichOneofReturnType__keep_image_volumes: _TypeAlias = _typing.Literal["keep_image_volumes"]  # noqa: Y015
     _WhichOneofArgType__keep_image_volumes: _TypeAlias = _typing.Literal["_keep_image_volumes", b"_keep_image_volumes"]  # noqa: Y015
+    _WhichOneofReturnType__one_off: _TypeAlias = _typing.Literal["one_off"]  # noqa: Y015
+    _WhichOneofArgType__one_off: _TypeAlias = _typing.Literal["_one_off", b"_one_off"]  # noqa: Y015
     _WhichOneofReturnType__proxy: _TypeAlias = _typing.Literal["proxy"]  # noqa: Y015
     _WhichOneofArgType__proxy: _TypeAlias = _typing.Literal["_proxy", b"_proxy"]  # noqa: Y015
     _WhichOneofReturnType__registry_auth: _TypeAlias = _typing.Literal["registry_auth"]  # noqa: Y015
@@ -3104,6 +3147,8 @@ class ServiceSpec(_message.Message):
     def WhichOneof(self, oneof_group: _WhichOneofArgType__job) -> _WhichOneofReturnType__job | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__keep_image_volumes) -> _WhichOneofReturnType__keep_image_volumes | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__one_off) -> _WhichOneofReturnType__one_off | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__proxy) -> _WhichOneofReturnType__proxy | None: ...
     @_typing.overload
@@ -20892,6 +20937,7 @@ class ExecStart(_message.Message):
     USER_FIELD_NUMBER: _builtins.int
     COPY_FIELD_NUMBER: _builtins.int
     UPLOAD_FIELD_NUMBER: _builtins.int
+    PORT_FIELD_NUMBER: _builtins.int
     ACCEPTS_COMPRESSED_FIELD_NUMBER: _builtins.int
     ENV_FIELD_NUMBER: _builtins.int
     WORKING_DIR_FIELD_NUMBER: _builtins.int
@@ -20902,6 +20948,8 @@ class ExecStart(_message.Message):
     """The caller will send input, or at least its end."""
     user: _builtins.str
     """See ExecRequest."""
+    port: _builtins.int
+    """The TCP port to connect to, for PortForward."""
     accepts_compressed: _builtins.bool
     """The caller can read compressed output."""
     working_dir: _builtins.str
@@ -20941,6 +20989,7 @@ class ExecStart(_message.Message):
         user: _builtins.str = ...,
         copy: Global___CopyStart | None = ...,
         upload: Global___BlobUpload | None = ...,
+        port: _builtins.int = ...,
         accepts_compressed: _builtins.bool = ...,
         env: _abc.Iterable[_builtins.str] | None = ...,
         working_dir: _builtins.str = ...,
@@ -20948,7 +20997,7 @@ class ExecStart(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "_upload", b"_upload", "copy", b"copy", "terminal", b"terminal", "timeout", b"timeout", "upload", b"upload"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "_upload", b"_upload", "accepts_compressed", b"accepts_compressed", "command", b"command", "copy", b"copy", "detach", b"detach", "env", b"env", "input", b"input", "task", b"task", "terminal", b"terminal", "timeout", b"timeout", "upload", b"upload", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_copy", b"_copy", "_terminal", b"_terminal", "_upload", b"_upload", "accepts_compressed", b"accepts_compressed", "command", b"command", "copy", b"copy", "detach", b"detach", "env", b"env", "input", b"input", "port", b"port", "task", b"task", "terminal", b"terminal", "timeout", b"timeout", "upload", b"upload", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__copy: _TypeAlias = _typing.Literal["copy"]  # noqa: Y015
     _WhichOneofArgType__copy: _TypeAlias = _typing.Literal["_copy", b"_copy"]  # noqa: Y015
@@ -21140,6 +21189,7 @@ class ExecOutput(_message.Message):
     STDERR_FIELD_NUMBER: _builtins.int
     EXIT_CODE_FIELD_NUMBER: _builtins.int
     FAILURE_FIELD_NUMBER: _builtins.int
+    WAITING_FIELD_NUMBER: _builtins.int
     ACCEPTS_COMPRESSED_FIELD_NUMBER: _builtins.int
     COMPRESSED_FIELD_NUMBER: _builtins.int
     started: _builtins.str
@@ -21150,6 +21200,8 @@ class ExecOutput(_message.Message):
     stderr: _builtins.bytes
     exit_code: _builtins.int
     """This is the last message."""
+    waiting: _builtins.str
+    """Only Attach sends this, before `started`. It says what for."""
     accepts_compressed: _builtins.bool
     """Set with `started` if the node can read compressed input."""
     compressed: _builtins.bool
@@ -21167,14 +21219,15 @@ class ExecOutput(_message.Message):
         stderr: _builtins.bytes = ...,
         exit_code: _builtins.int = ...,
         failure: Global___ExecFailure | None = ...,
+        waiting: _builtins.str = ...,
         accepts_compressed: _builtins.bool = ...,
         compressed: _builtins.bool = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["exit_code", b"exit_code", "failure", b"failure", "output", b"output", "started", b"started", "stderr", b"stderr", "stdout", b"stdout", "wanted", b"wanted"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["exit_code", b"exit_code", "failure", b"failure", "output", b"output", "started", b"started", "stderr", b"stderr", "stdout", b"stdout", "waiting", b"waiting", "wanted", b"wanted"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accepts_compressed", b"accepts_compressed", "compressed", b"compressed", "exit_code", b"exit_code", "failure", b"failure", "output", b"output", "started", b"started", "stderr", b"stderr", "stdout", b"stdout", "wanted", b"wanted"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accepts_compressed", b"accepts_compressed", "compressed", b"compressed", "exit_code", b"exit_code", "failure", b"failure", "output", b"output", "started", b"started", "stderr", b"stderr", "stdout", b"stdout", "waiting", b"waiting", "wanted", b"wanted"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_output: _TypeAlias = _typing.Literal["started", "wanted", "stdout", "stderr", "exit_code", "failure"]  # noqa: Y015
+    _WhichOneofReturnType_output: _TypeAlias = _typing.Literal["started", "wanted", "stdout", "stderr", "exit_code", "failure", "waiting"]  # noqa: Y015
     _WhichOneofArgType_output: _TypeAlias = _typing.Literal["output", b"output"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_output) -> _WhichOneofReturnType_output | None: ...
 

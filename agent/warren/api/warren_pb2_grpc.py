@@ -694,6 +694,16 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
                 _registered_method=True)
+        self.PortForward = channel.stream_stream(
+                '/warren.v1.Control/PortForward',
+                request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+                _registered_method=True)
+        self.Attach = channel.stream_stream(
+                '/warren.v1.Control/Attach',
+                request_serializer=warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+                _registered_method=True)
         self.StopTask = channel.unary_unary(
                 '/warren.v1.Control/StopTask',
                 request_serializer=warren_dot_api_dot_warren__pb2.StopTaskRequest.SerializeToString,
@@ -1529,6 +1539,21 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def PortForward(self, request_iterator, context):
+        """The input and `stdout` are the two directions of a connection to `port` in the task, and an
+        empty `stdout` ends the latter. With port 0, the stream only stays open while it is allowed.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def Attach(self, request_iterator, context):
+        """Runs the command of the caller's one-off job, which `task` names. `timeout` limits the start.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def StopTask(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -2217,6 +2242,16 @@ def add_ControlServicer_to_server(servicer, server):
             ),
             'Copy': grpc.stream_stream_rpc_method_handler(
                     servicer.Copy,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
+            ),
+            'PortForward': grpc.stream_stream_rpc_method_handler(
+                    servicer.PortForward,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
+            ),
+            'Attach': grpc.stream_stream_rpc_method_handler(
+                    servicer.Attach,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ExecInput.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ExecOutput.SerializeToString,
             ),
@@ -5803,6 +5838,60 @@ class Control:
             request_iterator,
             target,
             '/warren.v1.Control/Copy',
+            warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PortForward(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/warren.v1.Control/PortForward',
+            warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Attach(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/warren.v1.Control/Attach',
             warren_dot_api_dot_warren__pb2.ExecInput.SerializeToString,
             warren_dot_api_dot_warren__pb2.ExecOutput.FromString,
             options,

@@ -187,6 +187,12 @@ class ControlStub:
     FillVolume: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
     """Like Copy, but only gives an empty, unused volume its first contents. Deployers may call it."""
     Copy: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
+    PortForward: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
+    """The input and `stdout` are the two directions of a connection to `port` in the task, and an
+    empty `stdout` ends the latter. With port 0, the stream only stays open while it is allowed.
+    """
+    Attach: _grpc.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]
+    """Runs the command of the caller's one-off job, which `task` names. `timeout` limits the start."""
     StopTask: _grpc.UnaryUnaryMultiCallable[_warren_pb2.StopTaskRequest, _warren_pb2.StopTaskResponse]
     Backup: _grpc.UnaryStreamMultiCallable[_warren_pb2.BackupRequest, _warren_pb2.BackupPart]
     """Returns everything that is needed to restore the cluster, including keys. Viewers cannot call
@@ -353,6 +359,12 @@ class ControlAsyncStub(ControlStub):
     FillVolume: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
     """Like Copy, but only gives an empty, unused volume its first contents. Deployers may call it."""
     Copy: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
+    PortForward: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
+    """The input and `stdout` are the two directions of a connection to `port` in the task, and an
+    empty `stdout` ends the latter. With port 0, the stream only stays open while it is allowed.
+    """
+    Attach: _aio.StreamStreamMultiCallable[_warren_pb2.ExecInput, _warren_pb2.ExecOutput]  # type: ignore[assignment]
+    """Runs the command of the caller's one-off job, which `task` names. `timeout` limits the start."""
     StopTask: _aio.UnaryUnaryMultiCallable[_warren_pb2.StopTaskRequest, _warren_pb2.StopTaskResponse]  # type: ignore[assignment]
     Backup: _aio.UnaryStreamMultiCallable[_warren_pb2.BackupRequest, _warren_pb2.BackupPart]  # type: ignore[assignment]
     """Returns everything that is needed to restore the cluster, including keys. Viewers cannot call
@@ -1308,6 +1320,24 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_warren_pb2.ExecOutput], _abc.AsyncIterator[_warren_pb2.ExecOutput]]: ...
+
+    @_abc_1.abstractmethod
+    def PortForward(
+        self,
+        request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_warren_pb2.ExecOutput], _abc.AsyncIterator[_warren_pb2.ExecOutput]]:
+        """The input and `stdout` are the two directions of a connection to `port` in the task, and an
+        empty `stdout` ends the latter. With port 0, the stream only stays open while it is allowed.
+        """
+
+    @_abc_1.abstractmethod
+    def Attach(
+        self,
+        request_iterator: _MaybeAsyncIterator[_warren_pb2.ExecInput],
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_warren_pb2.ExecOutput], _abc.AsyncIterator[_warren_pb2.ExecOutput]]:
+        """Runs the command of the caller's one-off job, which `task` names. `timeout` limits the start."""
 
     @_abc_1.abstractmethod
     def StopTask(

@@ -388,8 +388,29 @@ class Client(
             start.terminal.columns, start.terminal.rows = terminal
         return self.open_stream("ExecStreamAsUser" if user else "ExecStream", start)
 
-    def open_stream(self, method: str, start: warren_pb2.ExecStart) -> RunningCommand:
-        """Starts a command or a copy. Used by `run` and by `client.copies`."""
+    def attach(
+        self,
+        job: str,
+        *,
+        has_input: bool = False,
+        terminal: tuple[int, int] | None = None,
+        timeout: timedelta = timedelta(),
+        on_wait: Callable[[str], None] = lambda _: None,
+    ) -> RunningCommand:
+        """Starts the command of a one-off job, as `run` does. `timeout` limits only the start."""
+        start = warren_pb2.ExecStart(task=job, input=has_input)
+        start.timeout.FromTimedelta(timeout)
+        if terminal is not None:
+            start.terminal.columns, start.terminal.rows = terminal
+        return self.open_stream("Attach", start, on_wait)
+
+    def open_stream(
+        self,
+        method: str,
+        start: warren_pb2.ExecStart,
+        on_wait: Callable[[str], None] = lambda _: None,
+    ) -> RunningCommand:
+        """Starts a command, a copy or a forwarded connection."""
         self._fit(start)
         self._renew_before_stream()
         attempts = Attempts(method, self._timeout, self._origin)
@@ -400,7 +421,9 @@ class Client(
 
         def begin(call: Callable[..., Any]) -> RunningCommand:
             metadata = attempts.next_metadata()
-            return RunningCommand(lambda inputs: call(inputs, metadata=metadata), start, explain)
+            return RunningCommand(
+                lambda inputs: call(inputs, metadata=metadata), start, explain, on_wait
+            )
 
         self._open_calls += 1  # Never decremented: only the caller knows when the command ends.
         return self._retry(attempts, begin)

@@ -39,8 +39,12 @@ class RunningCommand:
         call: Callable[[Iterator[warren_pb2.ExecInput]], Any],
         start: warren_pb2.ExecStart,
         explain: Callable[[grpc.RpcError], WarrenError],
+        on_wait: Callable[[str], None] = lambda _: None,
     ) -> None:
-        """Blocks until the command has started. `explain` converts later connection errors."""
+        """Blocks until the command has started, and tells `on_wait` what it is waiting for.
+
+        `explain` converts later connection errors.
+        """
         self.exit_code = -1
         """The exit code, set when the output ends. Values from 128 up indicate a signal."""
         self._explain = explain
@@ -53,7 +57,8 @@ class RunningCommand:
         self._inputs.put(opening)
         self._call = call(iter(self._inputs.get, None))
         try:
-            first = next(self._call)
+            while (first := next(self._call)).HasField("waiting"):
+                on_wait(first.waiting)
             _raise_on_failure(first)
             if start.input:
                 self._window = next(self._call).wanted

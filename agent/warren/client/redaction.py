@@ -15,7 +15,7 @@ LENGTH_MIN = 8
 """
 _SHOWN = """
 component reserved_ports disposable_paths image_volumes keep_image_volumes
-per_slot placeholders slot_order stateful
+per_slot placeholders slot_order stateful attached one_off peers
 open_networks protect_nodes protection
 checksum copied_bytes leftover_nodes move move_volumes stopped_at volume
 acme action add address affinity aliases allow_from allows analyses answered apart_from api_port

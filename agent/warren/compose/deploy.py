@@ -178,7 +178,7 @@ def apply(
         for each in services:
             if each.after.name in wave and each.after.name in awaited:
                 condition = awaited[each.after.name]
-                _wait_for_condition(client, each, condition, timeout, on_service, on_rollout)
+                wait_for_condition(client, each, condition, timeout, on_service, on_rollout)
 
     if not planned.changed:
         result = client.apply_declaration(declaration, ownership)
@@ -370,7 +370,7 @@ def _merge_results(
 # ------------------------------------------------------------------ waiting
 
 
-def _wait_for_condition(
+def wait_for_condition(
     client: Client,
     applied: ServiceApplied,
     condition: DependencyCondition,
@@ -378,6 +378,7 @@ def _wait_for_condition(
     on_service: waits.Progress | None,
     on_rollout: rollouts.Progress | None,
 ) -> None:
+    """Waits until an applied service meets the condition. A job is run for it."""
     if applied.after.is_job:
         if condition is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY:
             _run_job(client, applied.after.name, timeout)

@@ -33,6 +33,7 @@ from warren.manager.leader.ingress_monitor import IngressMonitor
 from warren.manager.leader.isolation_monitor import IsolationMonitor
 from warren.manager.leader.issuer import CertificateIssuer
 from warren.manager.leader.leadership import Leadership
+from warren.manager.leader.one_off_remover import OneOffRemover
 from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.leader.reconciler import Reconciler
 from warren.manager.leader.reencryptor import SecretReencryptor
@@ -121,6 +122,7 @@ class Manager:
             VolumeMover(context, sessions, prepuller).run,
             VolumeRecorder(context, sessions).run,
             VolumeRemover(context, sessions).run,
+            OneOffRemover(context, streams.attached).run,
             image_keeper.run,
             exchange.run,
             IngressMonitor(context, sessions).run,

@@ -36,6 +36,8 @@ class Feature(Enum):
     OPTIONAL_SIDECARS = "optional sidecars"
     NODE_PROTECTION = "node protection"
     SUBPATH_ROUTES = "routes with subpaths_only"
+    ONE_OFFS = "one-off jobs"
+    PORT_FORWARDING = "port forwarding"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))
@@ -73,6 +75,8 @@ def _iter_features(template: TaskTemplate) -> Iterator[Feature]:
         yield Feature.SECRET_VARIABLES
     if template.pushed:
         yield Feature.PUSHED_IMAGES
+    if template.one_off is not None:
+        yield Feature.ONE_OFFS
     if template.stateful:
         yield Feature.STATEFUL
     if template.placeholders:

@@ -9,8 +9,11 @@ from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
 
-from warren.model.constraints import ONE_LINE, Range
+from warren.model.constraints import DNS_LABEL, ONE_LINE, Range
 from warren.model.field_docs import FieldDoc
+
+ONE_OFF_LABEL = "warren.one-off"
+"""The label of a secret or config that was copied for a one-off job. It names that job."""
 
 
 class LostAction(Enum):
@@ -89,6 +92,23 @@ class JobPolicy:
         bool, FieldDoc("suspend the schedule; runs that are missed while paused are not made up")
     ] = False
     history: Annotated[int, Range(1, 1000), FieldDoc("number of finished runs to retain")] = 10
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OneOff:
+    """Marks a job that runs a command once on behalf of a service, for `warren compose run`.
+
+    The leader removes the job when it is no longer used (`core/jobs/one_offs.py`).
+    """
+
+    service: Annotated[str, DNS_LABEL]
+    """The service whose network access the job has. It need not exist."""
+    peers: tuple[Annotated[str, DNS_LABEL], ...] = ()
+    """The services of the stack that admit the job even if they do not list `service` yet."""
+    attached: bool = False
+    """True if the command starts when a client attaches, and ends when that client has gone."""
+    keep: bool = False
+    """True to keep a job that is not attached, and its logs, after its run."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

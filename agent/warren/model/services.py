@@ -43,7 +43,7 @@ from warren.model.constraints import (
 from warren.model.dependencies import Dependency
 from warren.model.field_docs import FieldDoc
 from warren.model.identities import IdentitySettings
-from warren.model.jobs import Calendar, JobPolicy, RunState
+from warren.model.jobs import Calendar, JobPolicy, OneOff, RunState
 from warren.model.provenance import Provenance
 from warren.model.proxies import AppProtocol, MtlsMode, ProxySettings, TrafficPolicy
 from warren.model.resources import ResourceLimits as ResourceLimits
@@ -378,6 +378,8 @@ class TaskTemplate:
             since="0.3.0",
         ),
     ] = None
+    one_off: OneOff | None = None
+    """The settings of a job that `warren compose run` has created."""
 
     @property
     def has_identity(self) -> bool:

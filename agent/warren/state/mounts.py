@@ -3,7 +3,8 @@
 `apply` guarantees these invariants no matter who proposes the commands:
 - A local volume is bound to the node of its first use, and its tasks run on that node.
 - A volume that is not shared has one writer at a time. A writer is a live, assigned task
-  that does not mount the volume read-only.
+  that does not mount the volume read-only. The task of a one-off job does not count, and
+  `core/specs/one_off_specs.py` limits it to local volumes, where it is on the writer's node.
 - If the writer was LOST, the next writer goes to the same node, whose worker makes sure
   that the first has stopped. Otherwise a user must release the volume.
 - No task is placed with a volume from the time that a move stops its tasks until the move ends.
@@ -56,7 +57,9 @@ def provides(mount: MountSpec, name: str) -> bool:
 
 
 def writable_volumes(template: TaskTemplate) -> frozenset[str]:
-    """Returns the names of the volumes that a task with this template can write to."""
+    """Returns the names of the volumes of which a task with this template counts as a writer."""
+    if template.one_off is not None:
+        return frozenset()
     return frozenset(mount.source for mount in volume_mounts(template) if not mount.read_only)
 
 

@@ -263,6 +263,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     **{(ConfigSpec, name): 6 for name in ("export_to", "from_", "delay")},
     **{(kind, "imported"): 6 for kind in (VersionedSecret, VersionedConfig)},
     **{(ServiceSpec, name): 7 for name in ("keep_image_volumes", "disposable_paths")},
+    **{(kind, "one_off"): 7 for kind in (ServiceSpec, TaskTemplate)},
     (Sidecar, "optional"): 7,
     (PushedImage, "settings"): 7,
     (TaskStatus, "image_volumes"): 7,

@@ -7,19 +7,20 @@ import asyncio
 import fcntl
 import os
 import signal as signals
+import socket
 import struct
 import termios
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 from subprocess import DEVNULL
 
 from warren.copying import accounts, roots
 from warren.copying.roots import ContainerRoot
-from warren.drivers.runtime import fifos, processes
+from warren.drivers.runtime import fifos, processes, socket_maker, task_sockets
 from warren.drivers.runtime.protocols import CommandRequest
-from warren.model.errors import DriverError, WarrenError
+from warren.model.errors import DriverError, FailedPrecondition, WarrenError
 from warren.model.instances import Instance
 
 
@@ -34,11 +35,16 @@ class FakeCommands:
         """The root directory of every container, used for copies and user lookups."""
         self.user = (os.getuid(), os.getgid())
         """The user and group that own files which are copied into a container."""
+        self.deferred: tuple[str, ...] = ()
+        """The command that every container has deferred, if any."""
 
     @asynccontextmanager
     async def run(self, instance: Instance, order: CommandRequest) -> AsyncIterator["FakeCommand"]:
         if self.failure is not None:
             raise self.failure
+        order = replace(order, command=order.command or self.deferred)
+        if not order.command:
+            raise FailedPrecondition("the container is already running its command")
         command = FakeCommand(self._as_user(order) if order.user else order)
         try:
             await command.start()
@@ -52,6 +58,16 @@ class FakeCommands:
         finally:
             self.running.remove(command)
             await command.end()
+
+    def connect(
+        self, instance: Instance, port: int
+    ) -> AbstractAsyncContextManager[task_sockets.Connection]:
+        """Connects to this process's loopback, because the instance's address is made up."""
+
+        async def new_socket() -> socket.socket:
+            return socket_maker.new_socket()
+
+        return task_sockets.connected("", port, new_socket)
 
     @asynccontextmanager
     async def files(self, instance: Instance) -> AsyncIterator[ContainerRoot]:

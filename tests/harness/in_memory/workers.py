@@ -2,7 +2,7 @@
 
 The image name determines a task's state, which it reaches immediately. With `fails` it has failed
 three times, with `hangs` it keeps pulling the image, and with `ends` it succeeds. The task of a job
-succeeds unless the name contains `stays`. All other tasks run.
+succeeds unless the name contains `stays`, or it waits for a client. All other tasks run.
 """
 
 import asyncio
@@ -399,7 +399,8 @@ def _outcome(task: Task) -> dict[str, Any]:
         }
     if "hangs" in image:
         return {"state": TaskState.PREPARING, "message": "pulling the image"}
-    if "ends" in image or (task.run and "stays" not in image):
+    waits = task.template.one_off is not None and task.template.one_off.attached
+    if "ends" in image or (task.run and "stays" not in image and not waits):
         return {"state": TaskState.COMPLETE, "failures": 1, "exit_code": 0}
     return {"state": TaskState.RUNNING, "address": f"10.88.1.{task.slot}"}
 

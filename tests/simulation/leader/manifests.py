@@ -25,6 +25,7 @@ IRRELEVANT: Mapping[str, str] = {
         sidecars.timeout sidecars.command sidecars.args sidecars.env sidecars.user
         sidecars.working_dir sidecars.stop_signal sidecars.health sidecars.resources.limits
     """,
+    "only warren compose run sets it, on a job that exists for one run": "one_off",
     "it affects only traffic rules, names or certificates": """
         affinity allow_from aliases open_ports stack identity mtls traffic_policy export_to routes
         ports.protocol ports.name ports.target_end ports.address ports.app_protocol

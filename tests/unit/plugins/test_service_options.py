@@ -26,8 +26,8 @@ from warren.state import versions
 
 _DOCS = Path(__file__).parents[3] / "docs/deploy/services.md"
 _FRAGMENTS = "ansible_collections.warren.core.plugins.doc_fragments"
-NOT_TAKEN = "registry_auth"
-"""The field that is no longer accepted. Versions before `registry_secret` stored it."""
+NOT_TAKEN = ("registry_auth", "one_off")
+"""The field that is no longer accepted, and the one that only `warren compose run` sets."""
 FILES_ONLY = {"restart.backoff", "restart.max_delay", "restart.window"}
 """The fields that are needed too rarely to have a CLI flag."""
 FIRST = {
@@ -98,7 +98,7 @@ def _missing_in_documentation() -> Iterator[str]:
         text = import_module(f"{_FRAGMENTS}.{name}").ModuleDocFragment.DOCUMENTATION
         options |= yaml.safe_load(text).get("options") or {}
     for path in _undocumented(ServiceSpec, options, ""):
-        if path not in ("name", NOT_TAKEN):
+        if path not in ("name", *NOT_TAKEN):
             yield f"{path}: not in the documentation of warren_service; give the field a FieldDoc"
 
 
@@ -138,7 +138,7 @@ def _missing_rows() -> Iterator[str]:
 
 
 def _names() -> set[str]:
-    return {field.name for field in fields(ServiceSpec)} - {"name", NOT_TAKEN}
+    return {field.name for field in fields(ServiceSpec)} - {"name", *NOT_TAKEN}
 
 
 def _object_in(hint: Any) -> Any:

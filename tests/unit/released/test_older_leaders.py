@@ -44,7 +44,7 @@ MAY_BE_IGNORED = {
     # The dry run fails instead of assuming that an object exists.
     *("foresee", "foreseen"),
     # These come with a method that the leader lacks too.
-    *("ExecStart.user", "ExecStart.copy", "ExecStart.upload"),
+    *("ExecStart.user", "ExecStart.copy", "ExecStart.upload", "ExecStart.port"),
     # `compose up` says that the settings of such an image are unknown.
     "ImageContent.settings",
     # An operator gets a certificate for one year. The other roles have versions.

@@ -140,10 +140,15 @@ def _of_service(state: ClusterState, name: str, reason: str, *more: ObjectKey) -
 
 
 def _overridden_jobs(state: ClusterState, command: c.Command) -> Iterator[ObjectKey]:
-    """Yields the jobs that the command runs with other arguments or, as hooks, another image."""
+    """Yields the jobs that the command runs with other arguments or, as hooks, another image, and
+    the services whose network access a one-off job uses.
+    """
     for each in subjects.of_command(state, command):
         if isinstance(each.after, ServiceSpec) and each.after.is_job:
-            yield ObjectKey(kind=ObjectKind.SERVICE, name=each.after.name)
+            one_off = each.after.one_off
+            others = (one_off.service, *one_off.peers) if one_off is not None else ()
+            for name in (each.after.name, *others):
+                yield ObjectKey(kind=ObjectKind.SERVICE, name=name)
 
 
 def _indirect_changes(command: c.Command, needed: _Dependencies) -> Iterator[str]:

@@ -28,6 +28,7 @@ from warren.model.assignments import (
 from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeTable
 from warren.model.errors import NotFound
+from warren.model.jobs import OneOff
 from warren.model.links import BorderTable
 from warren.model.nodes import Node, NodeState
 from warren.model.pushed_images import ImageSource
@@ -49,6 +50,7 @@ class Assignments:
     managers: tuple[ManagerAddress, ...] = ()
     mtu: int = 0
     references: network_policy.ReferenceCounts = field(default_factory=dict)
+    one_offs: Mapping[str, OneOff] = field(default_factory=dict)
     edges: EdgeTables = EdgeTables()
     borders: border_tables.BorderTables = field(default_factory=dict)
 
@@ -129,8 +131,9 @@ def build(state: ClusterState) -> Assignments:
     """Computes the assignments for a state from scratch."""
     tasks = index.build(state)
     references, _ = network_policy.count_references({}, {}, state.services)
+    one_offs = network_policy.track_one_offs({}, {}, state.services)
     services = {
-        name: traffic
+        name: network_policy.with_one_offs(traffic, one_offs)
         for name in (
             *state.services,
             *(each for each in state.imports if each not in state.services),
@@ -141,7 +144,7 @@ def build(state: ClusterState) -> Assignments:
     initial = Assignments(
         tasks=tasks, services=maps.bucketed_if_large(services), references=references, edges=edges
     )
-    return _with_nodes(initial, ClusterState())
+    return _with_nodes(replace(initial, one_offs=one_offs), ClusterState())
 
 
 def advance(before: Assignments, state: ClusterState) -> Assignments:
@@ -162,12 +165,24 @@ def advance_steps(before: Assignments, state: ClusterState) -> Generator[None, N
         others = frozenset(state.services)
     others |= imported_traffic.affected(old, state)
     services = before.services
+    one_offs = network_policy.track_one_offs(before.one_offs, old.services, state.services)
+    for each in (before.one_offs, one_offs) if one_offs != before.one_offs else ():
+        others |= {name for name, known in services.items() if network_policy.admitted(known, each)}
     for name in {**affected, **dict.fromkeys(others)}:
-        own = tasks.tasks_of.get(name, {}).values()
-        services = _with_traffic(services, state, name, own, references)
+        traffic = _named(state, name, tasks.tasks_of.get(name, {}).values(), references)
+        services = _with_traffic(
+            services, name, traffic and network_policy.with_one_offs(traffic, one_offs)
+        )
         yield
     edges = edge_tables.advance(before.edges, state)
-    changed = replace(before, tasks=tasks, services=services, references=references, edges=edges)
+    changed = replace(
+        before,
+        tasks=tasks,
+        services=services,
+        references=references,
+        one_offs=one_offs,
+        edges=edges,
+    )
     if old.nodes is state.nodes and old.cluster is state.cluster and old.peerings is state.peerings:
         return changed
     return _with_nodes(changed, old)
@@ -186,13 +201,8 @@ def _node_weight(node: Node | None) -> int | None:
 
 
 def _with_traffic(
-    services: Mapping[str, ServiceTraffic],
-    state: ClusterState,
-    name: str,
-    tasks: Iterable[Task],
-    references: network_policy.ReferenceCounts,
+    services: Mapping[str, ServiceTraffic], name: str, traffic: ServiceTraffic | None
 ) -> Mapping[str, ServiceTraffic]:
-    traffic = _named(state, name, tasks, references)
     if traffic is None:
         return maps.without(services, name) if name in services else services
     if services.get(name) == traffic:

@@ -30,6 +30,7 @@ from warren.core.specs import (
     job_specs,
     merging,
     mount_specs,
+    one_off_specs,
     placement_specs,
     port_specs,
     registry_credentials,
@@ -174,6 +175,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         stateful_specs.check(fewest, state)
         update_specs.check(fewest, state)
     job_specs.check(spec, before.spec if before is not None else None)
+    one_off_specs.check(spec, state)
     stack_specs.check(spec, state)
     if before is not None and before.removing:
         raise FailedPrecondition(f"service {spec.name} is being removed")

@@ -10,6 +10,8 @@ With `mtls: strict`, a task that has a proxy accepts the listed services only on
 and no networks. A caller's task without a proxy is exempt while a rollout gives the caller one,
 and after that rollout has been rolled back.
 
+A one-off job counts as the service for which it runs. The leader adds it to the nodes' lists.
+
 A node must therefore know a calling service's tasks before they are ready. The leader sends
 starting tasks only for the services where that matters, which `core/assignments/assignment.py`
 looks up here.
@@ -17,13 +19,14 @@ looks up here.
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from ipaddress import IPv4Network, collapse_addresses
 from itertools import product
 
 from warren.model.assignments import Assignment, Endpoint, ServiceTraffic
 from warren.model.callers import Callers
 from warren.model.clusters import DefaultAccess
+from warren.model.jobs import OneOff
 from warren.model.proxies import MtlsMode
 from warren.model.services import PortMode, Protocol, Service
 from warren.model.tasks import TaskStatus
@@ -65,7 +68,34 @@ def needs_starting_tasks(
     """
     spec = service.spec
     is_guarded = is_closed(state) or bool(spec.allow_from) or spec.mtls is MtlsMode.STRICT
-    return is_guarded or spec.name in references
+    return is_guarded or spec.name in references or spec.one_off is not None
+
+
+def track_one_offs(
+    before: Mapping[str, OneOff], old: Mapping[str, Service], new: Mapping[str, Service]
+) -> Mapping[str, OneOff]:
+    """Updates the one-off jobs by name incrementally."""
+    found = dict(before)
+    for name, _, service in maps.changes(old, new):
+        found.pop(name, None)
+        if service is not None and service.spec.one_off is not None:
+            found[name] = service.spec.one_off
+    return found
+
+
+def admitted(traffic: ServiceTraffic, one_offs: Mapping[str, OneOff]) -> tuple[str, ...]:
+    """Returns the one-off jobs to add to `allow_from`. An empty list has a meaning of its own."""
+    if not traffic.allow_from:
+        return ()
+    callers = (traffic.name, *traffic.allow_from)
+    found = (n for n, e in one_offs.items() if e.service in callers or traffic.name in e.peers)
+    return tuple(sorted(found))
+
+
+def with_one_offs(traffic: ServiceTraffic, one_offs: Mapping[str, OneOff]) -> ServiceTraffic:
+    """Returns the traffic with the one-off jobs that may call the service."""
+    more = admitted(traffic, one_offs) if one_offs else ()
+    return replace(traffic, allow_from=(*traffic.allow_from, *more)) if more else traffic
 
 
 def is_closed(state: ClusterState) -> bool:

@@ -38,6 +38,7 @@ from warren.drivers.runtime import (
     cri_instances,
     cri_pb2_grpc,
     cri_requests,
+    deferred_commands,
     image_files,
     image_groups,
     image_platforms,
@@ -446,6 +447,7 @@ class Containerd:
         await volume_owners.claim(self._open(), container_id, order.mounts)
         await self._image_volumes.redirect(self._open(), container_id, order)
         await key_owners.grant(self._open(), container_id, order.mounts)
+        await deferred_commands.defer(self._open(), container_id, sandbox.id, order)
         await runtime.StartContainer(
             cri.StartContainerRequest(container_id=container_id), timeout=_WRITE_TIMEOUT
         )

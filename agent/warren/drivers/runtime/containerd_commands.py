@@ -14,6 +14,7 @@ import shutil
 import signal as signals
 from collections.abc import AsyncIterator
 from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -25,7 +26,7 @@ from warren.copying import accounts, roots
 from warren.copying.roots import ContainerRoot
 from warren.drivers.host.host_errors import as_driver_error
 from warren.drivers.runtime import containerd_pb2 as own
-from warren.drivers.runtime import cri_errors, fifos, processes
+from warren.drivers.runtime import cri_errors, deferred_commands, fifos, processes, task_sockets
 from warren.drivers.runtime.containerd_calls import invoke
 from warren.drivers.runtime.protocols import CommandRequest
 from warren.model.errors import DriverError, FailedPrecondition, Unsupported
@@ -54,6 +55,7 @@ class ContainerdCommands:
     def __init__(self, endpoint: str, directory: Path) -> None:
         self._directory = directory
         self._tasks = _TasksClient(endpoint)
+        self._sockets = task_sockets.SocketPool(self._tasks.open_network)
         self._id_prefix = f"warren-{secrets.token_hex(4)}-"
         self._closing = asyncio.Event()
         self._cleanups: set[asyncio.Task[None]] = set()
@@ -65,13 +67,19 @@ class ContainerdCommands:
         directory = self._directory / f"{self._id_prefix}{secrets.token_hex(4)}"
         command = ContainerdCommand(self._tasks, instance.container_id, directory, order)
         try:
-            with cri_errors.translated(f"run {order.command[0]}"):
+            with cri_errors.translated(f"run {next(iter(order.command), 'the command')}"):
                 await self._start(command, instance)
             yield command
         finally:
             end = asyncio.create_task(command.end(self._closing))
             self._cleanups.add(end)
             end.add_done_callback(self._cleanups.discard)
+
+    def connect(
+        self, instance: Instance, port: int
+    ) -> AbstractAsyncContextManager[task_sockets.Connection]:
+        new_socket = partial(self._sockets.take, instance.container_id)
+        return task_sockets.connected(instance.address, port, new_socket)
 
     def files(self, instance: Instance) -> AbstractAsyncContextManager[ContainerRoot]:
         return self._tasks.files(instance.container_id)
@@ -83,6 +91,7 @@ class ContainerdCommands:
 
     async def close(self) -> None:
         self._closing.set()
+        self._sockets.close()
         if self._cleanups:
             await asyncio.wait(self._cleanups)
         await self._tasks.close()
@@ -215,12 +224,13 @@ class ContainerdCommand:
 
     async def _process(self) -> AnyMessage:
         """Returns the container's OCI process spec, adapted to run this command."""
-        process = await self._tasks.process(self._container_id)
+        spec = await self._tasks.spec(self._container_id)
+        process = spec["process"]
         if self._order.user:
             async with self._tasks.files(self._container_id) as files:
                 user = await asyncio.to_thread(accounts.user, files.root, self._order.user)
             process = _as_user(process, user)
-        process["args"] = list(self._order.command)
+        process["args"] = list(self._order.command) or deferred_commands.command_in(spec)
         process["terminal"] = self._order.terminal is not None
         if self._order.terminal is not None:  # The command may start before a later resize arrives.
             columns, rows = self._order.terminal
@@ -275,20 +285,31 @@ class _TasksClient:
         self._endpoint = endpoint
         self._channel: grpc.aio.Channel | None = None
 
-    async def process(self, container_id: str) -> dict[str, Any]:
-        """Returns the process of the container's OCI spec."""
+    async def spec(self, container_id: str) -> dict[str, Any]:
+        """Returns the container's OCI spec."""
         request = own.GetContainerRequest(id=container_id)
         method = "containers.v1.Containers/Get"
         found = await self._call(method, request, own.GetContainerResponse, _CALL_TIMEOUT)
-        process: dict[str, Any] = json.loads(found.container.spec.value)["process"]
-        return process
+        spec: dict[str, Any] = json.loads(found.container.spec.value)
+        return spec
+
+    async def open_network(self, container_id: str) -> int:
+        """Opens the network namespace of the container's first process."""
+        with ExitStack() as stack, cri_errors.translated("open the container's network"):
+            pid = await self._running_pid(container_id)
+            namespace = os.open(f"/proc/{pid}/ns/net", os.O_RDONLY)
+            stack.callback(os.close, namespace)
+            # If the container has exited, a host process may have reused its PID.
+            await self._running_pid(container_id)
+            stack.pop_all()
+        return namespace
 
     @asynccontextmanager
     async def files(self, container_id: str) -> AsyncIterator[ContainerRoot]:
         """Opens the root directory of the container's first process."""
         with ExitStack() as stack:
             with cri_errors.translated("open the container's file system"):
-                user = (await self.process(container_id))["user"]
+                user = (await self.spec(container_id))["process"]["user"]
                 pid = await self._running_pid(container_id)
                 with as_driver_error("open the container's file system"):
                     root = stack.enter_context(roots.open_root(f"/proc/{pid}/root"))

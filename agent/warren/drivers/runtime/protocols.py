@@ -191,6 +191,7 @@ class CommandRequest:
     """A command to run in a container, with its main process's user, privileges and environment."""
 
     command: tuple[str, ...]
+    """The command, or empty for the one that the container of an attached one-off has deferred."""
     input: bool = False
     """True if the command accepts input. Otherwise its stdin is empty."""
     terminal: tuple[int, int] | None = None
@@ -234,6 +235,13 @@ class Commands(Protocol):
 
         If it is still running when the context exits, it is terminated with all its child
         processes. It never sees EOF on input that was interrupted.
+        """
+
+    def connect(self, instance: Instance, port: int) -> AbstractAsyncContextManager[RunningCommand]:
+        """Connects to a TCP port on the container's loopback or own address, from its network.
+
+        The connection's two directions are stdin and stdout, and each ends separately. Leaving the
+        context before the input has ended resets it. Raises FailedPrecondition if nothing listens.
         """
 
     def files(self, instance: Instance) -> AbstractAsyncContextManager[ContainerRoot]:

@@ -1,4 +1,4 @@
-"""Relays an exec, copy or upload stream between the client and a node.
+"""Relays a command, a copy, an upload or a forwarded connection between the client and a node.
 
 The node is notified through its session, and connects with a call of its own. Messages then pass
 through unchanged, with backpressure in both directions: only the message in transit is buffered.
@@ -7,6 +7,7 @@ through unchanged, with backpressure in both directions: only the message in tra
 import asyncio
 import logging
 import secrets
+from collections import Counter
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from contextlib import aclosing
 from datetime import timedelta
@@ -17,6 +18,7 @@ import grpc
 from warren.api import convert, status, warren_pb2
 from warren.api.methods import DEPLOYER
 from warren.core.admission import permissions
+from warren.core.jobs import one_offs
 from warren.core.placement import volume_nodes
 from warren.manager.api import writes
 from warren.manager.api.tasks import exec_target, exec_timeout, running_container
@@ -32,15 +34,19 @@ from warren.model.errors import (
     PermissionDenied,
     Unavailable,
     Unsupported,
+    WaitFailed,
 )
 from warren.model.features import Feature
 from warren.model.services import ServiceSpec
+from warren.model.tasks import Task
+from warren.model.units import format_duration
 from warren.state.commands import ReleaseVolume
 
 START_TIMEOUT = timedelta(seconds=10)
 """The timeout for the client's first message, and for the node to connect."""
 OUTPUT_BYTES_MAX = 2**20
 """The limit for each output of a command that is not streamed to the user."""
+_PORT_MAX = 65535
 
 logger = logging.getLogger(__name__)
 
@@ -54,12 +60,16 @@ class StreamRelays:
         self._context = context
         self._sessions = sessions
         self._relays: dict[str, _Relay] = {}
+        self.attached = Counter[str]()
+        """The number of clients of each one-off job that has any."""
 
     async def exec_stream(
         self, requests: AsyncIterator[bytes], caller: ApiCaller
     ) -> AsyncGenerator[bytes, None]:
         """Serves the client's end of a stream."""
         start = await _read_start(requests)
+        if not (start.command or start.HasField("copy") or start.HasField("upload")):
+            raise InvalidInput("must not be empty", path="command")
         if DEPLOYER in caller.roles and not start.HasField("upload"):
             await self._require_fill(start.copy, caller)
         if start.HasField("upload"):
@@ -68,6 +78,77 @@ class StreamRelays:
             session = await self._prepare_volume(start, caller)
         else:
             session = await self._prepare_task(start, caller)
+        async with aclosing(self._relay(session, start, requests)) as outputs:
+            async for output in outputs:
+                yield output
+
+    async def port_forward(
+        self, requests: AsyncIterator[bytes], caller: ApiCaller
+    ) -> AsyncGenerator[bytes, None]:
+        """Serves one connection to a task's port. Port 0 checks the task, and then only waits."""
+        given = await _read_start(requests)
+        if given.port > _PORT_MAX:
+            raise InvalidInput(f"{given.port} is greater than {_PORT_MAX}", path="port")
+        task, container = running_container(await self._context.store.barrier(), given.task)
+        start = warren_pb2.ExecStart(
+            task=containers.qualified(task.id, container),
+            port=given.port,
+            input=True,
+            accepts_compressed=given.accepts_compressed,
+        )
+        session = self._session(task.node_id, task.name, start)
+        if Feature.PORT_FORWARDING.value not in session.description.features:
+            old = f"node {session.node_name} runs an older release of Warren"
+            raise Unsupported(f"{old}; upgrade it")
+        if not start.port:
+            yield warren_pb2.ExecOutput(started=task.id).SerializeToString()
+            await asyncio.Event().wait()
+        name = containers.qualified(task.name, container)
+        logger.info("%s connects to port %d in %s", caller.name, start.port, name)
+        async with aclosing(self._relay(session, start, requests)) as outputs:
+            async for output in outputs:
+                yield output
+
+    async def attach(
+        self, requests: AsyncIterator[bytes], caller: ApiCaller
+    ) -> AsyncGenerator[bytes, None]:
+        """Waits for the task of a one-off job, and runs the command that admission has seen."""
+        given, store = await _read_start(requests), self._context.store
+        name, limit, waiting = given.task, given.timeout.ToTimedelta(), ""
+        deadline = asyncio.get_running_loop().time() + limit.total_seconds() if limit else None
+        count = store.changes.count
+        found = one_offs.task_to_attach(await store.barrier(), name, caller.name)
+        self.attached[name] += 1
+        try:
+            while not isinstance(found, Task):
+                if found != waiting:
+                    yield warren_pb2.ExecOutput(waiting=(waiting := found)).SerializeToString()
+                try:
+                    async with asyncio.timeout_at(deadline):
+                        await store.changes.wait_newer(count)
+                except TimeoutError:
+                    late = f"{name} has not started after {format_duration(limit)}"
+                    raise WaitFailed(f"{late}: {waiting}") from None
+                count = store.changes.count
+                found = one_offs.task_to_attach(store.state, name, caller.name)
+            start = warren_pb2.ExecStart(
+                task=found.id,
+                input=given.input,
+                terminal=given.terminal if given.HasField("terminal") else None,
+                accepts_compressed=given.accepts_compressed,
+            )
+            session = self._session(found.node_id, found.name, start)
+            logger.info("%s attaches to %s", caller.name, found.name)
+            async with aclosing(self._relay(session, start, requests)) as outputs:
+                async for output in outputs:
+                    yield output
+        finally:
+            self.attached -= Counter([name])
+
+    async def _relay(
+        self, session: Session, start: warren_pb2.ExecStart, requests: AsyncIterator[bytes]
+    ) -> AsyncGenerator[bytes, None]:
+        """Has the node serve `start`, passes on the client's input, and yields the output."""
         relay, name = _Relay(session), secrets.token_hex(16)
         self._relays[name] = relay
         order = warren_pb2.ExecStreamCommand(stream=name)
@@ -261,8 +342,6 @@ async def _read_start(requests: AsyncIterator[bytes]) -> warren_pb2.ExecStart:
         raise InvalidInput("an exec stream must begin with a start message") from None
     if first.WhichOneof("input") != "start":
         raise InvalidInput("an exec stream must begin with a start message")
-    if not (first.start.command or first.start.HasField("copy") or first.start.HasField("upload")):
-        raise InvalidInput("must not be empty", path="command")
     return first.start
 
 

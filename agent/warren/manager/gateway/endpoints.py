@@ -205,6 +205,8 @@ EXCLUDED_METHODS: Mapping[str, str] = {
     "ExecAsUser": "/tasks/{task}/exec calls it if the request has a user",
     "ExecStreamAsUser": "/tasks/{task}/terminal calls it if the request has a user",
     "Copy": "it streams in both directions",
+    "PortForward": "it streams in both directions",
+    "Attach": "it streams in both directions",
     "FillVolume": "it streams in both directions",
     "UploadBlob": "it streams in both directions",
     "PushImage": "it needs UploadBlob; `warren image push` calls both",

@@ -7,8 +7,9 @@ input. A command is terminated when its stream closes.
 
 import asyncio
 import logging
-from collections.abc import Callable
-from contextlib import AbstractAsyncContextManager, suppress
+from collections import Counter
+from collections.abc import AsyncIterator, Callable
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from signal import SIGKILL
 from typing import Any
 
@@ -33,6 +34,8 @@ from warren.worker.tasks.pushed_images import PushedImages
 log = logging.getLogger(__name__)
 
 MAX_STREAMS = 64
+MAX_CONNECTIONS = 256
+"""The limit on forwarded connections. It is separate, so that they never keep a command out."""
 WINDOW = 512 * 1024
 """The maximum number of input bytes in flight."""
 _DRAIN_TIMEOUT_SECONDS = 3.0
@@ -43,7 +46,7 @@ _StartCommand = Callable[[warren_pb2.ExecStart], AbstractAsyncContextManager[Run
 
 
 class ExecStreamServer:
-    """Serves the exec, copy and upload streams of one worker."""
+    """Serves the exec, copy, upload and port forwarding streams of one worker."""
 
     def __init__(
         self,
@@ -60,6 +63,7 @@ class ExecStreamServer:
         self._connect = connect
         self._copies = FileCopier(commands, find, volumes)
         self._streams: set[asyncio.Task[None]] = set()
+        self._open = Counter[str]()
 
     def begin(self, name: str) -> None:
         """Opens the stream that the leader requested."""
@@ -83,18 +87,30 @@ class ExecStreamServer:
         try:
             async with self._connect() as channel:
                 stub: Any = warren_pb2_grpc.DispatcherStub(channel)
-                await _Stream(stub.ExecStream(metadata=metadata)).serve(self._start)
+                await _Stream(stub.ExecStream(metadata=metadata)).serve(self._counted)
         except _STREAM_ERRORS:
             log.debug("exec stream disconnected")
         except Exception:
             # A bug in one stream must not stop the others.
             log.exception("exec stream failed")
 
+    @asynccontextmanager
+    async def _counted(self, start: warren_pb2.ExecStart) -> AsyncIterator[RunningCommand]:
+        limit, kind = MAX_STREAMS, f"running {MAX_STREAMS} commands"
+        if _is_connection(start):
+            limit, kind = MAX_CONNECTIONS, f"forwarding {MAX_CONNECTIONS} connections"
+        if self._open[kind] >= limit:
+            raise FailedPrecondition(f"the node is already {kind}; try again later")
+        self._open[kind] += 1
+        try:
+            async with self._start(start) as command:
+                yield command
+        finally:
+            self._open[kind] -= 1
+
     def _start(self, start: warren_pb2.ExecStart) -> AbstractAsyncContextManager[RunningCommand]:
-        if len(self._streams) > MAX_STREAMS:
-            raise FailedPrecondition(
-                f"the node is already running {MAX_STREAMS} commands; try again later"
-            )
+        if _is_connection(start):
+            return self._commands.connect(self._find(start.task), start.port)
         if start.HasField("upload"):
             if self._pushed_images is None:
                 raise FailedPrecondition("this agent does not support pushed images")
@@ -113,6 +129,12 @@ class ExecStreamServer:
             user=start.user,
         )
         return self._commands.run(self._find(start.task), order)
+
+
+def _is_connection(start: warren_pb2.ExecStart) -> bool:
+    """Ignores a port beside anything else, because the leader has authorized and logged that."""
+    is_other = start.command or start.HasField("copy") or start.HasField("upload")
+    return bool(start.port) and not is_other
 
 
 class _StreamClosed(Exception):
@@ -140,6 +162,8 @@ class _Stream:
         self._window = 0
         self._interrupted = False
         self._may_compress = False
+        self._reports_end = False
+        """True if the end of stdout is sent, because the input may continue after it."""
 
     async def serve(self, begin: _StartCommand) -> None:
         """Serves the stream from its first message to its last."""
@@ -167,6 +191,7 @@ class _Stream:
     async def _run(self, start: warren_pb2.ExecStart, begin: _StartCommand) -> int:
         timeout = start.timeout.ToTimedelta()
         self._may_compress = start.accepts_compressed
+        self._reports_end = _is_connection(start)
         try:
             async with (
                 asyncio.timeout(timeout.total_seconds() or None),
@@ -283,6 +308,8 @@ class _Stream:
             finally:
                 reading.cancel()
             if not data:
+                if self._reports_end and not stderr:
+                    await self._send(warren_pb2.ExecOutput(stdout=b""))
                 return
             drained += len(data) if exit_.done() else 0
             member = compressor.compress(data)

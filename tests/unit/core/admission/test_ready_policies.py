@@ -58,7 +58,7 @@ GRANTS_NOTHING = """
     name command args env working_dir restart placement pull registry_auth registry_secret
     stop_signal stop_grace_period drain_delay health secrets configs shm_size init hostname
     extra_hosts hostname_aliases architectures stack sidecars stateful placeholders identity proxy
-    once timeout optional hardened read_only groups gpus
+    one_off once timeout optional hardened read_only groups gpus
     source target size mode from_image per_slot uid gid file
 """
 """The fields that give a task no access to its node. Rules see `gpus` among the `devices`."""

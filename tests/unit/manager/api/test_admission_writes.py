@@ -55,6 +55,7 @@ EXEMPT = {
         *("RestartService", "StartService", "HoldVolume", "ResumeVolume", "ResolveImage"),
         *("SetCustomResourceStatus", "FinishCustomResourceDeletion", "OrderCertificates"),
         *("Exec", "ExecStream", "ExecAsUser", "ExecStreamAsUser", "Copy"),
+        *("PortForward", "Attach"),
     ),
     "policies do not apply to its kind": (
         *("ApplySecret", "DeleteSecret", "ApplyConfig", "DeleteConfig"),

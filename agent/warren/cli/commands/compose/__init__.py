@@ -21,6 +21,7 @@ from warren.cli.commands.compose import (
     logs,
     ps,
     pull,
+    run,
     selection,
     up,
 )
@@ -34,6 +35,7 @@ _COMMANDS = (
     build,
     lifecycle,
     down,
+    run,
     ps,
     logs,
     cp,

@@ -64,6 +64,14 @@ UNSUPPORTED: Mapping[str, str] = {
     "cp --all": "use warren cp with the name of the task",
     "exec --dry-run": "use warren compose ps SERVICE to see the tasks",
     "exec --privileged": "use -u root, or set privileged or cap_add for the service",
+    "run --cap-add --cap-drop": "set cap_add or cap_drop for the service",
+    "run --dry-run": "use warren compose up --dry-run SERVICE",
+    "run --env-from-file": "use -e KEY=VALUE, or set env_file for the service",
+    "run -l --label": "set labels for the service",
+    "run -p --publish -P --service-ports": "use warren port-forward with the job's name",
+    "run --remove-orphans": "warren compose up removes the services that the file no longer has",
+    "run --use-aliases": "a one-off command gets no traffic; use warren compose exec SERVICE",
+    "run -v --volume": "add the volume to the service, or pass the data through stdin or stdout",
     "ps --no-trunc": "use -o json",
     "ps --orphans=false": "name the services to show",
 }
@@ -79,6 +87,7 @@ WITHOUT_EFFECT = (
     "logs --dry-run",
     "ls --dry-run",
     "ps --dry-run --orphans",
+    "run -q --quiet --quiet-build --quiet-pull",
     "start --wait",
 )
 """Options that only change Docker's progress display, or ask for what Warren always does.
