@@ -13,12 +13,13 @@ if TYPE_CHECKING:
     from warren.model.declarations import Declaration, Ownership
 
 
-def add_options(parser: argparse.ArgumentParser) -> None:
+def add_options(parser: argparse.ArgumentParser, *, with_pull: bool = True) -> None:
     """Adds the options for the images that have a `build` key."""
     more = "build images even if their sources are unchanged"
     parser.add_argument("--build", action="store_true", help=more)
-    more = "like --build, and pull newer base images"
-    parser.add_argument("--pull", action="store_true", help=more)
+    if with_pull:
+        more = "like --build, and pull newer base images"
+        parser.add_argument("--pull", action="store_true", help=more)
     more = "like --build, without the builder's cache"
     parser.add_argument("--no-cache", action="store_true", help=more)
     more = "program that builds images (default: $WARREN_BUILDER, or the first one that works)"

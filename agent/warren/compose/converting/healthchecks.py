@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any
 
-from warren.compose.converting import quantities
-from warren.compose.converting.scopes import ComposeService, Manifest, Rule
+from warren.compose.converting import image_defaults, modes, quantities
+from warren.compose.converting.scopes import ComposeService, Manifest, Rule, merged
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import ENDLESS
 from warren.model.units import format_duration
@@ -17,6 +17,7 @@ from warren.model.units import format_duration
 WAIT_TIMEOUT = timedelta(minutes=5)
 """The base timeout for a deployment. The time for health checks is added to it."""
 
+_KINDS = {"http", "tcp", "exec"}
 _DURATION_MAX = 3600.0
 _INTERVAL_MIN = 1.0
 """The minimum interval of a check that runs a command in the container, in seconds."""
@@ -32,9 +33,8 @@ def _health(value: Any, path: str, service: ComposeService) -> Manifest:
     if value.get("disable") or kind == "NONE":
         return {}
     if not kind:
-        service.diagnostics.ignored(
-            path, "it has no test, and the image's HEALTHCHECK is not known"
-        )
+        if image_defaults.settings(service.scope.project, service.key) is None:
+            service.diagnostics.ignored(path, "the image's HEALTHCHECK is not known: specify test")
         return {}
     interval = _interval(value)
     kept = min(max(interval, _INTERVAL_MIN), _DURATION_MAX)
@@ -58,6 +58,33 @@ def _health(value: Any, path: str, service: ComposeService) -> Manifest:
     if deadline > UpdatePolicy().progress_deadline:
         found["update"] = {"progress_deadline": format_duration(deadline)}
     return found
+
+
+def with_image_check(found: Manifest, service: ComposeService) -> Manifest:
+    """Returns the manifest with the image's HEALTHCHECK, which the file overrides key by key."""
+    image = image_defaults.settings(service.scope.project, service.key)
+    overrides = image_defaults.overrides_of(service.compose)
+    own = overrides.get("health", {})
+    # An image's check describes its server. Nothing waits for a one-off task to become healthy.
+    is_one_off = modes.is_job(found) or service.key in service.scope.awaited
+    if image is None or is_one_off or not isinstance(own, Mapping) or own.keys() & _KINDS:
+        return found
+    # The checks before a build would reject settings without a command.
+    is_needed = own and image is image_defaults.PENDING
+    if not image.test and not is_needed:
+        return found
+    times = {
+        key: getattr(image, key).total_seconds() for key in ("interval", "timeout", "start_period")
+    }
+    given = {key: each for key, each in (service.compose.get("healthcheck") or {}).items() if each}
+    value = {"test": image.test or ("CMD", "true"), "retries": image.retries, **times, **given}
+    check = _health(value, f"services.{service.key}.healthcheck", service)
+    if not check:
+        return found
+    update = overrides.get("update")
+    if isinstance(update, Mapping) and "progress_deadline" in update:
+        check.pop("update", None)
+    return merged(found, check) | {"health": {**check["health"], **own}}
 
 
 def _time_to_unhealthy(check: Mapping[str, Any]) -> timedelta:

@@ -1,10 +1,10 @@
-"""Fills in what a Compose file leaves to the image: its HEALTHCHECK, and the ports of EXPOSE."""
+"""Looks up the settings of a service's image, and fills in the ports of its EXPOSE."""
 
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from warren.compose.converting import builds, modes, networks
+from warren.compose.converting import builds, networks
 from warren.compose.converting.scopes import ComposeService
 from warren.compose.project import Project
 from warren.model.image_settings import ImageSettings
@@ -20,7 +20,7 @@ _SSH_PORT = 22
 
 def image_of(project: Project, key: str) -> str:
     """Returns the name of a service's image."""
-    return str(_overrides(project.services[key]).get("image") or builds.image_of(project, key))
+    return str(overrides_of(project.services[key]).get("image") or builds.image_of(project, key))
 
 
 def settings(project: Project, key: str) -> ImageSettings | None:
@@ -53,31 +53,11 @@ def exposed_ports(project: Project, key: str) -> list[int]:
     return sorted(port for port in ports if 0 < port < 65536)
 
 
-def completed(service: ComposeService, compose: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Returns the service's keys with `healthcheck` and `expose` filled in from its image."""
-    return {**compose, **_healthcheck(service), **_expose(service, compose)}
-
-
-def _healthcheck(service: ComposeService) -> Mapping[str, Any]:
-    """Merges the file's keys over the image's, as Docker does."""
-    found, overrides = settings(service.scope.project, service.key), _overrides(service.compose)
-    given = {key: each for key, each in (service.compose.get("healthcheck") or {}).items() if each}
-    if found is None or given.get("disable"):
-        return {}
-    # An image's check describes its server. Nothing waits for a one-off task to become healthy.
-    is_one_off = modes.is_job(overrides) or service.key in service.scope.awaited
-    if is_one_off or "health" in overrides or not found.test:
-        return {} if given.get("test") else {"healthcheck": None}
-    times = {key: getattr(found, key) for key in ("interval", "timeout", "start_period")}
-    own = {key: each.total_seconds() for key, each in times.items() if each}
-    return {"healthcheck": {"test": list(found.test), "retries": found.retries, **own, **given}}
-
-
-def _expose(service: ComposeService, compose: Mapping[str, Any]) -> Mapping[str, Any]:
+def with_exposed_ports(service: ComposeService, compose: Mapping[str, Any]) -> Mapping[str, Any]:
     """Lists the image's ports if the service needs some. Otherwise, every port is open anyway."""
-    project, overrides = service.scope.project, _overrides(compose)
+    project, overrides = service.scope.project, overrides_of(compose)
     if compose.get("ports") or compose.get("expose") or "ports" in overrides:
-        return {}
+        return compose
     health = overrides.get("health")
     checks = (health.get(kind) for kind in ("http", "tcp")) if isinstance(health, Mapping) else ()
     has_default = overrides.get("routes") or any(
@@ -85,16 +65,17 @@ def _expose(service: ComposeService, compose: Mapping[str, Any]) -> Mapping[str,
     )
     tcp = exposed_ports(project, service.key)
     if not tcp or not (has_default or networks.has_proxy(overrides)):
-        return {}
+        return compose
     first = web_port(tcp)
     if has_default and len(tcp) > 1:
         service.diagnostics.converted(
             f"services.{service.key}",
             f"the image exposes several ports, and {first} is used: set expose for another",
         )
-    return {"expose": [str(port) for port in dict.fromkeys((first, *tcp))]}
+    return {**compose, "expose": [str(port) for port in dict.fromkeys((first, *tcp))]}
 
 
-def _overrides(compose: Mapping[str, Any]) -> Mapping[str, Any]:
+def overrides_of(compose: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Returns the Warren fields that a service sets in `x-warren`."""
     found = compose.get("x-warren")
     return found if isinstance(found, Mapping) else {}

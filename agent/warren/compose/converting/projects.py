@@ -166,6 +166,8 @@ def convert(
     stored = list(volumes.declared(scope, list(converted.values())))
     converted, depends = sidecars.fold(scope, converted, depends)
     sources = [each for each in sources if each.key in converted]
+    # This follows `fold`, so that a new image never changes which container is a sidecar.
+    converted = {e.key: healthchecks.with_image_check(converted[e.key], e) for e in sources}
     result = networks.with_allow_from(project, converted.items())
     result = [
         edge_ports.convert(one, each, ingress, is_proxied=each.network_owner in proxied.routed)

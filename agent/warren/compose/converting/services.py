@@ -72,7 +72,7 @@ _SOURCES = {
 def convert_service(service: ComposeService, aliases: Sequence[str]) -> Manifest:
     """Returns the service's manifest, with only the fields that the file sets."""
     path = f"services.{service.key}"
-    compose = image_defaults.completed(service, _with_route_ports(service.compose))
+    compose = image_defaults.with_exposed_ports(service, _with_route_ports(service.compose))
     found: Manifest = {"name": service.name, "stack": names.stack(service.scope.project)}
     if compose.get("image"):
         found["image"] = compose["image"]

@@ -10,8 +10,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields
 from typing import Any
 
-from warren.compose.converting import modes, names, quantities
-from warren.compose.converting.scopes import Manifest, ProjectScope, merged
+from warren.compose.converting import healthchecks, image_defaults, modes, names, quantities
+from warren.compose.converting.scopes import ComposeService, Manifest, ProjectScope, merged
 from warren.compose.converting.waves import Conditions, waves
 from warren.compose.project import network_owner
 from warren.model import capabilities
@@ -34,7 +34,7 @@ _GLUETUN_CHECK = {
     "timeout": "5s",
     "retries": 3,
 }
-"""The check that Gluetun's image declares. Files rely on it, but a runtime does not report it."""
+"""The check that Gluetun's image declares. It also serves where the image is not inspected."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -175,10 +175,10 @@ def _keeps_running(group: _Group, key: str) -> bool:
 
 def _order_obstacles(group: _Group) -> Iterator[str]:
     owner, has_check = group.owner, "health" in _owner_as_sidecar(group)
-    if group.is_vpn and group.waits_for_health and not has_check:
+    is_pending = image_defaults.is_pending(group.scope.project, owner)
+    if group.is_vpn and group.waits_for_health and not has_check and not is_pending:
         text = f"it would start before {owner} has set up the network"
-        shown = "docker image inspect shows it under Config.Healthcheck"
-        yield f"{text}: copy the image's health check into the healthcheck of {owner} ({shown})"
+        yield f"{text}: add a healthcheck to {owner}, whose image has no known HEALTHCHECK"
     if has_check and not (group.is_vpn or group.waits_for_health):
         # The check may call a container that would start only after it has passed.
         text = f"it would not start until {owner} is healthy"
@@ -226,6 +226,10 @@ def _owner_as_sidecar(group: _Group) -> Manifest:
     has_own_check = "healthcheck" in group.scope.project.services[group.owner]
     if image == "gluetun" and group.waits_for_health and not has_own_check:
         own = {"health": {**_GLUETUN_CHECK, "start_period": "10m"}, **own}
+    elif group.waits_for_health:  # Otherwise, the others do not wait for the image's check.
+        compose, name = group.scope.project.services[group.owner], own["name"]
+        owner = ComposeService(key=group.owner, name=name, compose=compose, scope=group.scope)
+        own = healthchecks.with_image_check(own, owner)
     return own | {"security": security}
 
 

@@ -327,7 +327,7 @@ def test_the_scheduler_reserves_memory_for_the_proxy(apply: Apply, warren: Run) 
 @pytest.mark.parametrize(
     ("db", "code", "text"),
     [
-        ({}, 1, "app could not connect, because a proxy ignores the image's"),
+        ({}, 1, "app could not connect, because a proxy needs to know the"),
         ({"x-warren": {"proxy": True, "ports": []}}, 0, "no other service can connect"),
         ({"expose": [5432]}, 0, "reach only the ports that are listed"),
     ],

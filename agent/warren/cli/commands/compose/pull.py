@@ -1,4 +1,4 @@
-"""`warren compose pull`: looks up the application's tags again. As in Docker, `up` deploys them."""
+"""`warren compose pull` and `--pull`, which look up the application's tags again."""
 
 import argparse
 from typing import TYPE_CHECKING, Any
@@ -6,9 +6,15 @@ from typing import TYPE_CHECKING, Any
 from warren.cli import common
 from warren.cli.commands.compose import conversion, selection
 from warren.cli.common import Options, Subparsers
+from warren.cli.options import build_options
 
 if TYPE_CHECKING:
+    from warren.client import Client
+    from warren.compose.converting import ConvertedProject
+    from warren.model.declarations import Declaration, Ownership
     from warren.model.image_tags import ResolvedImage
+
+_POLICIES = ("always", "missing", "never")
 
 
 def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
@@ -28,6 +34,52 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("-q", "--quiet", action="store_true", help="print only errors")
     more = "show which images are newer without recording them"
     parser.add_argument("--dry-run", action="store_true", help=more)
+
+
+def add_option(parser: argparse.ArgumentParser) -> None:
+    """Adds `--pull` to a command that calls `with_images`."""
+    more = (
+        "always, missing or never: whether to look for newer images, instead of pull_policy; "
+        "without a value, always, and also rebuild with newer base images"
+    )
+    parser.add_argument("--pull", nargs="?", action=_PullAction, metavar="POLICY", help=more)
+    parser.set_defaults(pull=False, pull_policy="", after_pull=[])
+
+
+class _PullAction(argparse.Action):
+    """Reads Docker's `--pull POLICY`, and also a bare `--pull` that a service's name may follow."""
+
+    def __call__(self, _parser: Any, options: Any, value: Any, _flag: str | None = None) -> None:
+        if value in _POLICIES:
+            options.pull_policy = value
+        else:
+            options.pull, options.pull_policy = True, "always"
+            options.after_pull = [value] if value else []
+
+
+def with_images(
+    options: Options,
+    client: "Client",
+    converted: "ConvertedProject",
+    declaration: "Declaration",
+    ownership: "Ownership",
+) -> "tuple[ConvertedProject, Declaration]":
+    """Builds and pins the images of a project that was converted with `awaits_images`."""
+    from warren.compose import images
+
+    declaration, _ = build_options.build(options, client, declaration, ownership)
+    converted, declaration = images.apply(
+        client,
+        converted,
+        declaration,
+        ownership,
+        pull=options.pull_policy,
+        recreate=getattr(options, "force_recreate", False),
+        dry_run=options.dry_run,
+    )
+    for line in converted.image_notes:
+        common.print_stderr(line)
+    return converted, declaration
 
 
 def pull(options: Options) -> int:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from warren.cli import common
 from warren.cli.commands import apply
-from warren.cli.commands.compose import conversion, selection
+from warren.cli.commands.compose import conversion, pull, selection
 from warren.cli.common import Options, Subparsers
 from warren.cli.deploy import object_lines
 from warren.cli.options import build_options, wait_options
@@ -24,7 +24,8 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     conversion.add_socket_option(parser)
     more = "take over resources that belong to another owner"
     parser.add_argument("--take-over", action="store_true", help=more)
-    build_options.add_options(parser)
+    build_options.add_options(parser, with_pull=False)
+    pull.add_option(parser)
     wait_options.add_wait_options(parser, "5m longer than the slowest health check allows")
     parser.set_defaults(wait_timeout=None)
 
@@ -35,11 +36,15 @@ def up(options: Options) -> int:
     from warren.compose import deploy as compose_deploying
     from warren.model import declarations
 
+    # TODO(commands): `up --pull web` leaves web in `options.after_pull`; add it to the services.
     project = selection.project(options)
     with common.client(options) as client:
         converted = conversion.report_notes(
             compose_deploying.convert_for(
-                client, project, without_docker_socket=options.without_docker_socket
+                client,
+                project,
+                without_docker_socket=options.without_docker_socket,
+                awaits_images=True,
             )
         )
         declaration = declarations.parse(converted.sections_with_defaults, declaration_files.read)
@@ -47,9 +52,11 @@ def up(options: Options) -> int:
             owner=converted.name, prune=True, take_over=options.take_over
         )
         options.owner = converted.name
+        converted, declaration = pull.with_images(
+            options, client, converted, declaration, ownership
+        )
         if options.wait_timeout is None:
             options.wait_timeout = converted.wait_timeout
-        declaration, _ = build_options.build(options, client, declaration, ownership)
         planned = client.apply_declaration(declaration, ownership, dry_run=True)
         plan = compose_deploying.with_starts(client, converted, planned)
         if options.dry_run:
