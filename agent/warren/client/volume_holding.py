@@ -184,8 +184,8 @@ def stop_all(
 
 
 def check_still_held(holding: Holding) -> None:
-    """Raises FailedPrecondition if a task may have used the volume since `stop`."""
-    if holding.view.tasks or not (holding.scales or holding.is_held):
+    """Raises FailedPrecondition if anything may have changed the volume since `stop`."""
+    if holding.view.tasks or holding.is_restoring or not (holding.scales or holding.is_held):
         raise FailedPrecondition(
             f"the hold of volume {holding.name} has ended too early, so the copies may be from "
             "different moments: run the backup again"

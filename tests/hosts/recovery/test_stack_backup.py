@@ -1,9 +1,10 @@
 """Backs up and restores a Compose project through the CLI.
 
-PostgreSQL keeps its data in the volume for its image's VOLUME on m1, and a second service has a
-named volume on w1. The tests share the hosts and run in order.
+PostgreSQL keeps its data in the volume for its image's VOLUME on m1, and a service with a built
+image has a named volume on w1. The tests share the hosts and run in order.
 """
 
+import shutil
 from collections.abc import Iterator
 
 import pytest
@@ -17,6 +18,10 @@ CLUSTER = Cluster(name="stacks", managers=("m1",), workers=("w1",))
 BACKUPS = CLUSTER.directory / "backups"
 FILE = CLUSTER.directory / "compose.yaml"
 INVENTORY = ("--inventory", CLUSTER.inventory)
+DOCKERFILE = """FROM scratch
+COPY busybox /bin/
+CMD ["/bin/busybox", "sh", "-c", "trap exit TERM; /bin/busybox sleep 99999 & wait"]
+"""
 SAVED = ("saved", "saved")
 
 
@@ -31,7 +36,7 @@ def application() -> Iterator[None]:
                 "deploy": {"placement": {"constraints": ["node.hostname == m1"]}},
             },
             "web": {
-                "image": f"{CLUSTER.registry}/hello:1",
+                "build": "web",
                 "volumes": ["uploads:/uploads"],
                 "depends_on": {"db": {"condition": "service_healthy"}},
                 "deploy": {"placement": {"constraints": ["node.hostname == w1"]}},
@@ -40,6 +45,9 @@ def application() -> Iterator[None]:
         project = {"name": "shop", "services": services, "volumes": {"uploads": {}}}
         FILE.write_text(yaml.safe_dump(project))
         BACKUPS.mkdir(exist_ok=True)
+        FILE.with_name("web").mkdir(exist_ok=True)
+        (FILE.with_name("web") / "Dockerfile").write_text(DOCKERFILE)
+        shutil.copy(str(shutil.which("busybox")), FILE.with_name("web"))
         compose("up")
         sql("CREATE TABLE notes AS SELECT 'new' AS note")
         write("saved")
@@ -95,8 +103,10 @@ def test_a_project_is_restored_after_its_cluster() -> None:
         seconds=60,
     )
 
-    restore()
+    output = restore()
+    compose("up")
 
+    assert "shop-web cannot start yet: no node has its image" in output
     assert read() == SAVED
 
 

@@ -150,6 +150,26 @@ def test_a_restore_replaces_the_entire_volume(spool: Spool, volume: Path) -> Non
     assert description(volume) == before
 
 
+def test_staged_data_replaces_the_volume_only_once_and_on_request(
+    spool: Spool, volume: Path
+) -> None:
+    saved, data = description(volume), packed(spool, volume)
+    (volume / "later").write_bytes(b"x")
+    volume_transfers.begin_unpacking(spool, volume, SEAL.key)
+    bring(spool, data)
+    volume_transfers.stage(spool, volume, "monday.volume")
+    spool.remove()
+
+    with pytest.raises(FailedPrecondition, match="cannot use the data that was unpacked"):
+        volume_transfers.commit(spool, volume, "sunday.volume")
+    assert (volume / "later").exists()
+    volume_transfers.commit(spool, volume, "monday.volume")
+    with pytest.raises(FailedPrecondition, match="cannot use the data that was unpacked"):
+        volume_transfers.commit(spool, volume, "monday.volume")
+
+    assert (description(volume), names(volume.parent)) == (saved, ["pgdata"])
+
+
 def test_pieces_wait_until_they_are_fetched(spool: Spool, tmp_path: Path) -> None:
     """The node never stores more of the archive than the maximum number of spooled pieces."""
     directory = tmp_path / "large"

@@ -83,6 +83,20 @@ def test_a_hold_stops_the_tasks_and_changes_no_spec(
     assert client.get_volume("data").tasks == ("api.1", "api.2", "web.1")
 
 
+def test_the_volumes_of_a_group_are_resumed_together(
+    manager: InMemoryManager, client: Client
+) -> None:
+    manager.put(a_stateful_spec())
+    holdings = [volume_holding.find(client, name) for name in ("db-1", "db-2")]
+    volume_holding.stop_all(client, holdings, timeout=PATIENCE, group="shop", restoring=True)
+    hold(client, "db-3")
+
+    names = volume_holding.group_of(client, volume_holding.find(client, "db-2"))
+    volume_holding.resume_all(client, names)
+
+    assert [name for name, each in manager.state.volumes.items() if each.hold] == ["db-3"]
+
+
 def test_with_old_managers_the_services_are_scaled_to_zero_and_back(
     manager: InMemoryManager, client: Client
 ) -> None:
