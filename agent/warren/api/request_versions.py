@@ -39,6 +39,7 @@ FIELDS_SINCE: Mapping[tuple[str, str], int] = {
     ("ExecStart", "env"): 7,
     ("ExecStart", "working_dir"): 7,
     ("ExecStart", "detach"): 7,
+    ("RestartServiceRequest", "stack"): 7,
     ("ReleaseVolumeRequest", "copy"): 7,
     ("LogsRequest", "stack"): 7,
     ("DeleteNodeRequest", "followed_by"): 7,

@@ -20678,11 +20678,14 @@ class RestartServiceRequest(_message.Message):
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
     EXITED_ONLY_FIELD_NUMBER: _builtins.int
+    STACK_FIELD_NUMBER: _builtins.int
     service: _builtins.str
     expected_version: _builtins.int
     dry_run: _builtins.bool
     exited_only: _builtins.bool
     """Replaces only the tasks that have exited, and leaves the others running."""
+    stack: _builtins.str
+    """Restarts all services of a stack, except jobs and those that are stopped."""
     def __init__(
         self,
         *,
@@ -20690,10 +20693,11 @@ class RestartServiceRequest(_message.Message):
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
         exited_only: _builtins.bool = ...,
+        stack: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "exited_only", b"exited_only", "expected_version", b"expected_version", "service", b"service"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "exited_only", b"exited_only", "expected_version", b"expected_version", "service", b"service", "stack", b"stack"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -138,7 +138,7 @@ def _plan(cluster: Cluster, actions: Actions, step: Step) -> tuple[c.Command, Se
     if step["do"] == "restart":
         command = actions.restart_command(step["name"])
         after, _ = apply(cluster.state.fork(), command)
-        return command, action_plans.of_restart(after, step["name"], now, new_id)
+        return command, action_plans.of_restarts(after, [step["name"]], now, new_id)
     command = actions.node_command(step["node"], step["availability"])
     after, _ = apply(cluster.state.fork(), command)
     return command, action_plans.of_node(after, step["node"], now, new_id)

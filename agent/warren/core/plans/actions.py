@@ -29,18 +29,34 @@ RESTART_LINES_MAX = 25
 """The length of a restart's plan. Each line costs several rounds over all slots."""
 
 
-def of_restart(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tuple[str, ...]:
-    """Returns the replacements in their order, and says if the restart would not finish."""
+def of_restarts(
+    state: ClusterState, order: Sequence[str], now: datetime, new_id: NewId
+) -> tuple[str, ...]:
+    """Returns the replacements of each service in their order, and says which would not finish."""
+    lines: tuple[str, ...] = ()
+    for name in order:
+        if len(lines) > RESTART_LINES_MAX:
+            return lines if lines[-1] == TRUNCATED else (*lines, TRUNCATED)
+        found, state = _restart(state, name, now, new_id, f" of {name}" if order[1:] else "")
+        lines += found
+    return lines or (NO_CHANGE,)
+
+
+def _restart(
+    state: ClusterState, name: str, now: datetime, new_id: NewId, of: str
+) -> tuple[tuple[str, ...], ClusterState]:
+    """Returns the lines for one service, and the state that they leave. `of` names it in them."""
     if (rollout := state.services[name].live_rollout) is not None:
-        return (f"waits for rollout {rollout.id}, and then replaces the tasks that it has left",)
+        line = f"waits for rollout {rollout.id}{of}, and then replaces the tasks that it has left"
+        return (line,), state
     lines, after = services.simulate(
         state, name, now, new_id, lines_max=RESTART_LINES_MAX, label=_task_name
     )
     left = [t for t in after.tasks_of(name) if t.restart_queued and t.wanted and t.node_id]
     if left and TRUNCATED not in lines:
-        held = names.count(len(left), "task")
+        held = names.count(len(left), "task") + of
         lines += (f"blocked  {held} cannot be replaced yet: the restart waits for a ready task",)
-    return lines or (NO_CHANGE,)
+    return lines, after
 
 
 def of_service(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tuple[str, ...]:

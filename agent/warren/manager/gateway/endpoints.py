@@ -127,6 +127,7 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _post("/services/{service}/stop", "StopService"),
     _post("/services/{service}/start", "StartService"),
     _post("/services/{service}/stop-timeout", "SetStopTimeout"),
+    _post("/stacks/{stack}/restart", "RestartService"),
     _post("/stacks/{stack}/stop", "StopService"),
     _post("/stacks/{stack}/start", "StartService"),
     _post("/services/{service}/run", "RunJob"),

@@ -113,7 +113,7 @@ def test_the_plan_says_if_the_restart_would_not_finish() -> None:
     }
     state, _ = apply(replace(state, nodes=paused), RESTART)
 
-    first, last = actions.of_restart(state, "web", at(10), counting_ids())
+    first, last = actions.of_restarts(state, ["web"], at(10), counting_ids())
 
     assert first.startswith("web.1  replacement stays pending, the task on w1 keeps running")
     assert last == "blocked  2 tasks cannot be replaced yet: the restart waits for a ready task"

@@ -52,6 +52,37 @@ async def test_a_restart_replaces_every_task_where_its_plan_says(site: Site) -> 
     assert not set(before.values()) & set(after.values())
 
 
+async def test_a_restart_of_a_stack_replaces_the_tasks_of_its_running_services(site: Site) -> None:
+    members = [WEB | {"name": name, "replicas": 1} for name in ("api", "db", "mail")]
+    job = {"name": "backup", "image": "b:1", "mode": "job"}
+    await site.ask("POST", "/declaration", {"owner": "team/shop", "services": [*members, job]})
+    await until(site, "api", "db", "mail")
+    await site.ask("POST", "/services/mail/stop", {})
+    await until(site, "mail")
+    before, plan = placement(site), (await dry_run(site, "/stacks/team%2Fshop/restart"))["plan"]
+
+    await site.ask("POST", "/stacks/team%2Fshop/restart", {})
+    await until(site, "api", "db")
+
+    replaced = {name for name, task in placement(site).items() if task != before.get(name)}
+    assert set(planned_nodes(plan)) == replaced == {"api.1", "db.1"}
+
+
+async def test_an_invalid_restart_of_a_stack_is_refused(site: Site) -> None:
+    await site.ask("PATCH", "/services/web", {"stack": "shop"})
+    expected = {
+        "blog/restart": "stack blog not found",
+        "shop/restart?service=web": "service: cannot be combined with stack",
+        "shop/restart?expected_version=1": "expected_version: cannot be combined with stack",
+    }
+
+    found = {path: (await site.ask("POST", f"/stacks/{path}", {})).body for path in expected}
+
+    assert {path: body["message"] for path, body in found.items()} == expected
+    viewer = await site.token()
+    assert (await site.ask("POST", "/stacks/shop/restart", {}, authorization=viewer)).status == 403
+
+
 async def test_a_drain_moves_the_tasks_where_its_plan_says(site: Site) -> None:
     (name,) = (name for name, (_, node) in placement(site).items() if node == "w2")
     plan = (await dry_run(site, "/nodes/w2/drain"))["plan"]
