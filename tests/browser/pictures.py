@@ -6,6 +6,7 @@ from pathlib import Path
 from playwright.async_api import Browser, expect
 
 from tests.browser.browser import browser, picture, tab
+from tests.browser.compose_scene import a_compose_scene
 from tests.browser.scenes import a_federation_scene, a_mesh_scene, a_scene, sign_in
 from tests.browser.workload_scene import a_workload_scene
 from tests.unit.manager.gateway.gateway_kit import Site
@@ -32,10 +33,14 @@ async def main() -> None:
     async with browser() as chrome:
         async with a_scene() as site:
             await take(chrome, site, "overview", "/", "figure svg")
-            await take(chrome, site, "service", "/services/shop", "figure svg")
             await take(chrome, site, "rollout", "/services/web/rollout", ".shares")
             await take(chrome, site, "node", "/nodes/w2", "figure svg")
-            await take(chrome, site, "drain", "/nodes/w2", "dialog :text('Plan')", button="Drain")
+        async with a_compose_scene() as site:
+            state = site.manager.context.store.state
+            node = f"/nodes/{state.nodes[state.tasks_of('shop-db')[0].node_id].spec.name}"
+            await take(chrome, site, "stack", "/stacks/shop", ".log p")
+            await take(chrome, site, "service", "/services/shop-web", "figure svg")
+            await take(chrome, site, "drain", node, "dialog :text-is('Plan')", button="Drain")
         async with a_workload_scene("shop") as site:
             await take(chrome, site, "job", "/jobs/report", "table")
         async with a_mesh_scene() as site:

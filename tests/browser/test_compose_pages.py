@@ -12,7 +12,8 @@ from tests.browser.action_scene import signed_in
 from tests.browser.checks import check_page, tab_to
 from tests.browser.compose_scene import SERVICES, a_compose_scene
 from tests.browser.conftest import HOSTILE
-from tests.browser.scenes import change
+from tests.browser.resources_scene import wait_state
+from tests.browser.scenes import change, until
 from tests.browser.test_action_pages import begin, button
 from tests.browser.test_workload_pages import column, link
 from tests.unit.manager.gateway.gateway_kit import Site
@@ -28,6 +29,10 @@ async def site() -> AsyncIterator[Site]:
 
 def menu(page: Page) -> Locator:
     return page.get_by_role("navigation", name="Views")
+
+
+def wanted_tasks(site: Site) -> set[str]:
+    return {task.id for task in site.manager.context.store.state.tasks.values() if task.wanted}
 
 
 async def test_the_menu_has_the_used_features_and_can_show_all(chrome: Browser, site: Site) -> None:
@@ -80,12 +85,63 @@ async def test_a_stack_has_its_urls_and_the_logs_of_all_services(
             await expect(page.locator(".log p", has_text=f"{name}.1").first).to_contain_text(
                 HOSTILE
             )
-        await check_page(opened, "compose-stack")
+        await expect(page.get_by_text("Read-only access: the-viewer")).to_be_visible()
+        await expect(page.locator(".actions button")).to_have_count(0)
+        await check_page(opened, "compose-stack-viewer")
 
         await page.get_by_label("Text").fill("/item/7 ")
 
         await expect(page.locator(".log p")).to_have_count(6)
         await expect(column(page, "Objects", "Name").first).to_have_text("shop-cache")
+
+
+async def test_a_stack_is_stopped_started_and_restarted_after_a_plan(
+    chrome: Browser, site: Site
+) -> None:
+    async with signed_in(chrome, site, "/stacks/shop", "deployer") as opened:
+        page, buttons = opened.page, opened.page.locator("main > .actions > button")
+        await expect(buttons).to_have_text(["Restart", "Stop"])
+        await page.locator(".log p").first.wait_for()
+        await check_page(opened, "compose-stack")
+
+        dialog, before = await begin(page, "Stop"), wanted_tasks(site)
+        await expect(dialog).to_contain_text(re.compile(r"shop-web\.1 stop .*shop-db\.1 stop "))
+        await check_page(opened, "compose-stop")
+        assert wanted_tasks(site) == before
+        await button(dialog, "Stop").click()
+        await expect(page.locator(".headline")).to_have_text("stopped")
+        await expect(buttons).to_have_text(["Start"])
+        await expect(column(page, "Objects", "State")).to_contain_text(["stopped"] * 5)
+        await check_page(opened, "compose-stopped")
+        assert wanted_tasks(site) == set()
+
+        await expect(await begin(page, "Start")).to_contain_text("shop-db.1 start on ")
+        await button(dialog, "Start").click()
+        await expect(page.locator(".headline")).to_have_text("healthy")
+
+        dialog, before = await begin(page, "Restart"), wanted_tasks(site)
+        await expect(dialog.get_by_role("listitem")).to_have_count(6)
+        await check_page(opened, "compose-restart")
+        await button(dialog, "Restart").click()
+        await wait_state(site, lambda _: before.isdisjoint(wanted_tasks(site)))
+        await until(site, *SERVICES)
+
+
+async def test_one_service_is_stopped_and_started(chrome: Browser, site: Site) -> None:
+    async with signed_in(chrome, site, "/services/shop-mail") as opened:
+        page = opened.page
+        await button(await begin(page, "Stop"), "Stop").click()
+        await expect(page.locator(".headline")).to_have_text("stopped")
+        await page.goto(f"{site.base}/services")
+        await expect(column(page, "Services", "State").nth(2)).to_have_text("stopped")
+        await page.goto(f"{site.base}/stacks/shop")
+        await expect(page.locator(".headline")).to_have_text("healthy, 1 stopped")
+        await link(page, "shop-mail").click()
+        await expect(page.locator("main > .actions > :is(a, button)")).to_have_text(["Start"])
+
+        await button(await begin(page, "Start"), "Start").click()
+
+        await expect(page.locator(".headline")).to_have_text("converged: 1 task")
 
 
 async def test_only_a_web_address_becomes_a_link(chrome: Browser, site: Site) -> None:

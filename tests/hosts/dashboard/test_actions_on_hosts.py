@@ -55,7 +55,7 @@ async def confirm(opened: Any, action: str, done: str) -> str:
     await check_page(opened, f"hosts-{action.lower()}")
     text = " ".join((await dialog.inner_text()).split())
     await dialog.get_by_role("button", name=action, exact=True).dblclick()
-    await expect(page.get_by_text(done)).to_be_visible()
+    await expect(page.get_by_text(done, exact=True)).to_be_visible()
     return text
 
 
@@ -113,6 +113,27 @@ async def test_a_deployer_rolls_a_service_back_and_stops_a_task(
         await page.get_by_role("button", name="Stop task").click()
         await confirm(opened, "Stop task", "The task is being stopped.")
         assert settled(gateway)[1][0] != task
+
+
+async def test_a_stack_is_stopped_started_and_restarted(
+    dashboard: Any, gateway: Gateway, service: None
+) -> None:
+    gateway.ask("PATCH", f"/services/{NAME}", {"stack": "actions"})
+    settled(gateway)
+    async with dashboard("deployer", "/stacks/actions", manager=1) as opened:
+        page = opened.page
+        await page.get_by_role("button", name="Stop", exact=True).click()
+        assert f"{NAME}.2 stop on " in await confirm(opened, "Stop", "Stop requested.")
+        await expect(page.locator(".headline")).to_have_text("stopped")
+
+        await page.get_by_role("button", name="Start", exact=True).click()
+        await confirm(opened, "Start", "Start requested.")
+        started = settled(gateway)
+
+        await page.get_by_role("button", name="Restart").click()
+        await confirm(opened, "Restart", "Restart started.")
+        assert len(started) == 2
+        assert not set(started.values()) & set(settled(gateway).values())
 
 
 async def test_a_job_is_run_once_and_canceled(dashboard: Any, gateway: Gateway) -> None:

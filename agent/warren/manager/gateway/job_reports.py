@@ -45,6 +45,7 @@ def summary(job: Service) -> dict[str, Any]:
         "stack": spec.stack,
         "labels": dict(spec.labels),
         "removing": job.removing,
+        "stopped": job.stopped,
         "schedule": policy.schedule,
         "time_zone": policy.time_zone,
         "paused": policy.paused,

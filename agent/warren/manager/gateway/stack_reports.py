@@ -105,7 +105,8 @@ def summary(stack: stack_reports.Stack) -> dict[str, Any]:
     """Returns a stack's counts, its health, and its first problems with failures first."""
     services = [view for view in stack.services if not view.service.spec.is_job]
     problems = sorted(filter(None, map(_problem, stack.services)), key=lambda p: not p["failing"])
-    health = "healthy"
+    stopped = [view for view in stack.services if view.service.stopped]
+    health = "stopped" if stopped and all(view.service.stopped for view in services) else "healthy"
     if problems:
         health = "failing" if problems[0]["failing"] else "converging"
     return {
@@ -113,6 +114,7 @@ def summary(stack: stack_reports.Stack) -> dict[str, Any]:
         "owners": sorted({_owner(view.service) for view in stack.services} - {""}),
         "services": len(services),
         "jobs": len(stack.services) - len(services),
+        "stopped": len(stopped),
         "desired": sum(view.status.desired for view in services),
         "ready": sum(_ready(view.status) for view in services),
         "health": health,
@@ -171,7 +173,7 @@ def _others(
 
 
 def _problem(view: ServiceView) -> dict[str, Any] | None:
-    failure = job_results.last_failure(view.service)
+    failure = "" if view.service.stopped else job_results.last_failure(view.service)
     if view.status.converged and not failure:
         return None
     return {

@@ -2,9 +2,10 @@
 import {html} from "./preact.js";
 import {serviceUrl, urlOf} from "./links.js";
 import {Actions} from "./actions.js";
-import {serviceObject} from "./service-actions.js";
+import {serviceObject, start} from "./service-actions.js";
 
-export function JobActions({job: {name, removing}}) {
+export function JobActions({job: {name, removing, status}}) {
+  if (status.stopped && !removing) return html`<${Actions} actions=${[start("service", name)]} />`;
   return html`<${Actions} actions=${[!removing && {
     text: "Run now", title: `Run ${name} now`, variant: "main", method: "RunJob",
     path: `${serviceUrl(name)}/run`, object: serviceObject(name), versioned: true,

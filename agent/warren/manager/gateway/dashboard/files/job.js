@@ -27,6 +27,7 @@ function JobDetails({job, concerns}) {
     <${Headline} job=${job} />
     <${RunsInProgress} job=${job} />
     ${job.removing && html`<p class="note">This job is being removed.</p>`}
+    ${job.stopped && html`<p class="note">This job is stopped. It does not run until it is started.</p>`}
     ${service?.status.warnings.map(text => html`<p key=${text} class="note">${text}</p>`)}
     <${ErrorNotice} error=${error} data=${service} />
     ${service && html`<${JobActions} job=${service} />`}

@@ -24,6 +24,7 @@ export function Schedule({job}) {
 
 export function NextRun({job}) {
   if (job.removing) return html`<${State} of="being removed" as="busy" />`;
+  if (job.stopped) return html`<${State} of="stopped" />`;
   return job.schedule && job.paused ? html`<${State} of="paused" />` : html`<${Time} at=${job.next_at} />`;
 }
 

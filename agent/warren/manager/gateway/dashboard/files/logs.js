@@ -52,7 +52,8 @@ function ServicePicker({service, onChange}) {
 export function LogViewer({stack, service, run, id, container, searchKey = "search"}) {
   const [values, change] = useQuery();
   const source = stack ? `/stack-logs/${pathSegment(stack)}` : `${id ? urlOf("task", id) : serviceUrl(service)}/logs`;
-  const path = source + query({follow: true, notices: true, tail: stack ? STACK_TAIL_LINES : TAIL_LINES, run, container});
+  const tail = stack ? STACK_TAIL_LINES : TAIL_LINES;
+  const path = source + query({follow: true, notices: true, tail, run, container});
   const [blocks, setBlocks] = useState([]);
   const [ended, setEnded] = useState(null);
   const [following, setFollowing] = useState(true);
@@ -109,7 +110,7 @@ function hasMixedRevisions(lines) {
 
 const byNumber = (one, other) => one.localeCompare(other, "en", {numeric: true});
 
-// A notice of the manager has no task.
+const noticeLine = line => ({at: new Date().toISOString(), task: "", stream: "notice", line});
 const sourceOf = ({task, revision}, withRevision) => task && withRevision ? `${task} r${revision}` : task;
 
 // Full blocks are not re-rendered, so a busy log costs no more than a quiet one.
@@ -145,7 +146,7 @@ function follow(path, setBlocks, setEnded) {
         if (!line) continue;
         const record = JSON.parse(line);
         if (record.error) throw new Error(record.message);
-        append(record.notice ? {at: new Date().toISOString(), task: "", stream: "notice", line: record.notice} : record);
+        append(record.notice ? noticeLine(record.notice) : record);
       }
       timer ??= setTimeout(flush, RENDER_INTERVAL);
     }

@@ -87,7 +87,7 @@ export function NodeActions({node, inList = false}) {
   });
   const option = {
     name: "move_volumes", label: "Move local volumes", on: MOVES_VOLUMES,
-    off: `Without this, each task that uses one stops, and starts again when ${name} is activated. The data stays there.`,
+    off: `Without this, each task that uses one stops until ${name} is activated. The data stays on ${name}.`,
   };
   const actions = [
     !isActive(node) && action("Activate", `${name} accepts tasks again. Tasks that moved away do not return.`,

@@ -1,6 +1,6 @@
-// The actions on a service and on its rollout.
+// The actions on a service, on its rollout, and on all services of a stack.
 import {html} from "./preact.js";
-import {serviceUrl} from "./links.js";
+import {serviceUrl, urlOf} from "./links.js";
 import {Actions} from "./actions.js";
 import {TerminalButton} from "./terminal-link.js";
 
@@ -9,9 +9,42 @@ export const serviceObject = name => `${serviceUrl(name)}?summary=true`;
 export function ServiceActions({service}) {
   if (service.removing) return null;
   const hasHistory = service.revision > 1 || Boolean(service.rollout);
-  return html`<${Actions} actions=${[scale(service), restart(service), hasHistory && rollBack(service)]}>
-    <${TerminalButton} service=${service.name} /><//>`;
+  const {name} = service, actions = service.status.stopped
+    ? [start("service", name)]
+    : [scale(service), restart(service), hasHistory && rollBack(service), stop("service", name)];
+  return html`<${Actions} actions=${actions}><${TerminalButton} service=${name} /><//>`;
 }
+
+export function StackActions({stack: {name, services, jobs, stopped, health}}) {
+  return html`<${Actions} actions=${[
+    stopped > 0 && start("stack", name),
+    services > 0 && health !== "stopped" && restartStack(name),
+    stopped < services + jobs && stop("stack", name),
+  ]} />`;
+}
+
+// `kind` is service, which includes jobs, or stack.
+export const start = (kind, name) => ({
+  text: "Start", title: `Start ${name}`, variant: "main", method: "StartService", path: `${urlOf(kind, name)}/start`,
+  description: kind === "stack"
+    ? "Each stopped service starts after those that it depends on, and the schedules of jobs resume."
+    : `${name} runs again with its current configuration, once the services that it depends on are running.`,
+  done: "Start requested.",
+});
+
+const stop = (kind, name) => ({
+  text: "Stop", title: `Stop ${name}`, variant: "danger", method: "StopService", path: `${urlOf(kind, name)}/stop`,
+  description: `All tasks stop, and ${name} is unavailable until it is started. Its volumes and its configuration ` +
+    `stay.${kind === "stack" ? " Running jobs are canceled, and their schedules are suspended." : ""}`,
+  done: "Stop requested.",
+});
+
+const restartStack = name => ({
+  text: "Restart", title: `Restart ${name}`, method: "RestartService", path: `${urlOf("stack", name)}/restart`,
+  description: "All services restart at the same time, and each replaces its tasks one at a time. Jobs and stopped " +
+    "services are not affected.",
+  done: "Restart started.",
+});
 
 // `revision` is an item of the service's history.
 export function RollBack({service, revision}) {

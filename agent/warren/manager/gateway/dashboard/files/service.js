@@ -67,9 +67,9 @@ function ServiceDetails({service, concerns}) {
 }
 
 function Headline({status}) {
-  const [kind, text] = status.converged
-    ? ["good", `converged: ${count(status.running + status.complete, "task")}`]
-    : [status.failing ? "bad" : "busy", status.reason];
+  const settled = status.stopped ? ["quiet", "stopped"]
+    : ["good", `converged: ${count(status.running + status.complete, "task")}`];
+  const [kind, text] = status.converged ? settled : [status.failing ? "bad" : "busy", status.reason];
   return html`<p class="headline"><span class=${`health ${kind}`}><${WithDigests} text=${text} /></span></p>`;
 }
 

@@ -42,6 +42,7 @@ function LastRun({run}) {
 }
 
 function Status({row}) {
+  if (row.stopped && row.converged) return html`<${State} of="stopped" />`;
   if (row.converged) return row.job ? html`<${LastRun} run=${row.last_run} />` : html`<${State} of="converged" />`;
   const state = row.rollout
     ? html`<a href=${`${serviceUrl(row.name)}/rollout`}><${State} of=${row.rollout.state} as="busy" /></a>`

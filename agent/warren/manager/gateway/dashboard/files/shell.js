@@ -133,8 +133,8 @@ function Menu({isOpen, onFollow}) {
       ${group && html`<p aria-hidden="true">${group}</p>`}
       <ul aria-label=${group || null}>${entries.filter(view => view.group === group).map(link)}</ul>
     </div>`)}
-    ${data && !allowed.every(isUsed) && html`<button type="button" class="plain" onClick=${() => setShowsAll(!showsAll)}>
-      ${showsAll ? "Hide unused pages" : "Show all pages"}</button>`}</nav>`;
+    ${data && !allowed.every(isUsed) && html`<button type="button" class="plain"
+      onClick=${() => setShowsAll(!showsAll)}>${showsAll ? "Hide unused pages" : "Show all pages"}</button>`}</nav>`;
 }
 
 function ConnectionStatus({manager, isPaused}) {

@@ -9,9 +9,10 @@ import {DetailPage, Facts, ListPage, Pagination, RadioGroup, Search, Section, Ta
 import {UsageCharts} from "./charts.js";
 import {certificateState} from "./certificates.js";
 import {Reasons, distance, quiet} from "./resource-parts.js";
+import {StackActions} from "./service-actions.js";
 import {LogViewer} from "./logs.js";
 
-const HEALTH_CLASSES = {healthy: "good", converging: "busy", failing: "bad"};
+const HEALTH_CLASSES = {healthy: "good", converging: "busy", failing: "bad", stopped: "quiet"};
 const NEVER_IN_STACKS = ["index", "cluster", "leases", "peerings", "rankings", "used_features"];
 const URLS_SHOWN = 20;
 
@@ -60,7 +61,9 @@ export function Stack({name}) {
 function StackDetails({stack}) {
   const others = stack.problem_count - stack.problems.length;
   return html`
-    <p class="headline"><span class=${`health ${HEALTH_CLASSES[stack.health]}`}>${stack.health}</span></p>
+    <p class="headline"><span class=${`health ${HEALTH_CLASSES[stack.health]}`}>${stack.health}</span>
+      ${stack.stopped > 0 && stack.health !== "stopped" && quiet(`, ${stack.stopped} stopped`)}</p>
+    <${StackActions} stack=${stack} />
     <${Facts} of=${[
       ["Workloads", `${count(stack.services, "service")}, ${count(stack.jobs, "job")}`],
       ["Tasks", stack.services > 0 && html`<${ReadyTasks} of=${stack} />`],
@@ -102,6 +105,7 @@ function Urls({stack}) {
 }
 
 function WorkloadState({of}) {
+  if (of.stopped && of.converged) return html`<${State} of="stopped" />`;
   if (failureMessage(of.last_run)) return html`<${State} of="last run failed" as="bad" />`;
   if (!of.converged) return html`<${Health} of=${of.failing ? "failing" : "converging"} />`;
   if (!of.job) return html`<${State} of="converged" />`;

@@ -15,6 +15,7 @@ export function TerminalLink({task, text = "Open a terminal", as}) {
 // Leads to the first running task of a service that is not being replaced.
 export function TerminalButton({service}) {
   const params = {service, state: "running", desired: "running", stale: true, limit: 1};
-  const {data} = useRead(useMayExec() ? `/tasks${query(params)}` : null, change => affects(change, "services", service));
+  const path = useMayExec() ? `/tasks${query(params)}` : null;
+  const {data} = useRead(path, change => affects(change, "services", service));
   return html`<${TerminalLink} task=${data?.items[0]} text="Terminal" as="button" />`;
 }
