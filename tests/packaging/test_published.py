@@ -6,8 +6,12 @@ import subprocess
 import venv
 from pathlib import Path
 
+import pytest
+from warren.installer.playbooks import Ansible
+
 from tests.packaging.conftest import ROOT, command_output
 from tests.packaging.pages import dead_links
+from tests.unit.test_documented_examples import all_problems
 
 
 def test_galaxy_imports_the_collection_without_warnings(release: Path, tmp_path: Path) -> None:
@@ -59,17 +63,18 @@ def test_the_debian_package_has_all_that_the_command_needs(release: Path, tmp_pa
 
 
 def test_the_control_node_wheel_runs_playbooks_without_a_checkout(
-    release: Path, tmp_path: Path
+    release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (wheel,) = release.glob("warren_ansible-*.whl")
     venv.create(tmp_path / "venv", with_pip=True)
     programs = tmp_path / "venv/bin"
     command_output(programs / "pip", "install", wheel)
     alone = ("env", "-i", f"HOME={tmp_path}", f"PATH={programs}", "LC_ALL=C.UTF-8")
+    (packages,) = tmp_path.glob("venv/lib/*/site-packages")
+    monkeypatch.chdir(tmp_path)
 
-    tasks = command_output(
-        *alone, "ansible-playbook", "--list-tasks", "warren.core.site", directory=tmp_path
-    )
+    command_output(*alone, "warren", "examples", directory=tmp_path)
+    tasks = command_output(*alone, "warren", "playbook", "site", "--list-tasks", directory=tmp_path)
     built = command_output(
         *(programs / "ansible", "localhost", "-m", "warren.core.warren_agent_wheel", "-a"),
         f"agent={next(tmp_path.glob('venv/lib/*/*/ansible_collections/warren/core/agent'))} "
@@ -79,3 +84,4 @@ def test_the_control_node_wheel_runs_playbooks_without_a_checkout(
 
     assert "Create the cluster" in tasks
     assert "/warren_cluster-" in built
+    assert all_problems(Ansible(scripts=programs, collections=packages)) == []

@@ -1,4 +1,4 @@
-"""Runs the README's three commands word for word, and then the rest of docs/start/quickstart.md.
+"""Runs the README's three commands word for word, the rest of the quick start, and a recovery.
 
 The hosts are foreign ones, because they need no package mirror and therefore no bundle. The tests
 share one fleet and run in order.
@@ -6,6 +6,7 @@ share one fleet and run in order.
 
 import json
 import re
+import shutil
 from collections.abc import Iterator
 
 import pytest
@@ -98,3 +99,40 @@ def test_a_further_host_extends_the_cluster_and_edits_stay(user: Newcomer, hosts
     rows = user.run("warren node ls").splitlines()[1:]
     assert sorted(row.split()[0] for row in rows if "ready" in row) == ["second", "server"]
     assert page_from(user, hosts, "m2") == "Hello from the shop"
+
+
+def test_a_new_laptop_needs_only_ssh(user: Newcomer, hosts: Cluster) -> None:
+    settings = user.home / "all.yml"
+    shutil.copy(user.inventory / "group_vars/all.yml", settings)
+    shutil.rmtree(user.home / ".config/warren")
+    tasks = "/opt/warren/venv/bin/warren ps -q"
+    before = hosts.ssh("m1", tasks)
+
+    user.run(f"warren init root@server.example.com deploy@second.example.com -e @{settings}")
+
+    assert hosts.ssh("m1", tasks) == before
+    assert "\nNothing changed. " in user.run("warren upgrade")
+
+
+def test_a_backup_restores_the_cluster_at_another_address(user: Newcomer, hosts: Cluster) -> None:
+    (user.project / "secret").write_text("correct horse battery")
+    user.run("warren backup '{{ state' --passphrase-file secret")
+    user.run("warren playbook reset -e warren_reset_confirm=yes | tail -n 5; exit $PIPESTATUS")
+    (user.inventory / "hosts.yml").unlink()
+    (user.home / "known_hosts").unlink()
+
+    restored = user.run(
+        "warren restore '{{ state' root@second.example.com --passphrase-file secret", TRUST
+    )
+    user.run("warren compose up")
+
+    assert "\nMissing: node server\n" in restored
+    assert page_from(user, hosts, "m2") == "Hello from the shop"
+
+
+def test_an_example_runs_without_a_checkout(user: Newcomer) -> None:
+    user.run("warren examples")
+
+    planned = user.run("warren playbook deploy-service -e @examples/web.yml --check --diff")
+
+    assert "after: service web" in planned
