@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from warren.model.image_settings import ImageSettings
 from warren.model.images import ImageFindings
 
 from tests.harness.in_memory.manager import InMemoryManager
@@ -37,3 +38,21 @@ def test_a_tag_that_has_moved_is_a_new_revision(call: Call, manager: InMemoryMan
         {"path": "image", "before": f"web:stable@{ONE}", "after": f"web:stable@{OTHER}"}
     ]
     assert manager.state.services["web"].revision == 2
+
+
+def test_a_compose_project_keeps_its_digest_until_a_pull(call, manager, tmp_path):
+    file = tmp_path / "compose.yaml"
+    file.write_text("name: shop\nservices: {web: {image: 'web:stable'}}")
+    options = {"src": [str(file)], "wait": False}
+    settings = ImageSettings(test=("CMD", "ok"))
+    manager.hosts.image_findings["web:stable"] = ImageFindings(digest=ONE, settings=settings)
+    call(task("warren_apply", {"compose": [str(file)], "wait": False}))
+    manager.hosts.image_findings["web:stable"] = ImageFindings(digest=OTHER, settings=settings)
+
+    planned = call(task("warren_compose", options | {"pull": "always"}, check=True)).result
+    kept = call(task("warren_compose", options)).result
+    call(task("warren_compose", options | {"pull": "always"}))
+
+    spec = manager.state.services["shop-web"].spec
+    assert (planned["changed"], kept["changed"]) == (True, False)
+    assert (spec.image, spec.health.exec.command) == (f"web:stable@{OTHER}", ("ok",))

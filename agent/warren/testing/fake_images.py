@@ -11,6 +11,7 @@ from collections import defaultdict
 from warren.drivers.runtime import image_platforms
 from warren.model.errors import CredentialsRefused, ImageUnavailable
 from warren.model.image_names import full_name, registry_of, repository_of
+from warren.model.image_settings import ImageSettings
 from warren.model.images import DiskSpace, HostImage, ImageFindings
 from warren.model.services import RegistryAuth
 from warren.testing.fake_runtime import FakeRuntime, digest_of
@@ -63,7 +64,7 @@ class FakeImages:
 
     async def examine(self, image: str, auth: RegistryAuth | None) -> ImageFindings:
         if image in self.runtime.local_images and image not in self.runtime.pulls:
-            return ImageFindings(digest="")
+            return ImageFindings(digest="", settings=ImageSettings())
         if image not in self.findings:
             raise ImageUnavailable(f"image {image} does not exist in its registry")
         demanded = self.runtime.credentials.get(image, auth)

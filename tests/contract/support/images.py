@@ -70,7 +70,11 @@ def write_layout(directory: Path, architectures: tuple[str, ...], *, indexed: bo
     manifests = []
     for architecture in architectures:
         layer = _layer({"bin/app": program, f"for-{architecture}": b""})
-        runs = {"Cmd": ["/bin/app"], "Volumes": {"/data": {}}}
+        runs = {
+            "Cmd": ["/bin/app"],
+            "Volumes": {"/data": {}},
+            "Healthcheck": {"Test": ["CMD", "ok"]},
+        }
         config = {"architecture": architecture, "os": "linux", "config": runs}
         rootfs = {"type": "layers", "diff_ids": [_digest(layer)]}
         manifest = {

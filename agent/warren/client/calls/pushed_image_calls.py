@@ -125,7 +125,7 @@ class PushedImageCalls(RpcCalls):
             image=image,
             pull=pull,
             registry_secret=registry_secret,
-            secret_value=secret_value,
+            secret_value=secret_value or b"",
             dry_run=dry_run,
         )
         response = self._call("ResolveImage", request, duration=_RESOLVE_SECONDS)

@@ -114,8 +114,9 @@ class CriImages:
         It lists no architectures, because other nodes may have imported other builds.
         """
         found, image_spec = await self._image_status(image)
-        if not found.id or found.repo_digests:
-            return None
+        with cri_errors.translated(f"look up image {image}"):
+            if not found.id or await PulledImages().pulled_names(self._open(), found.repo_digests):
+                return None
         config = image_spec.get("config") or {}
         volumes = tuple(sorted(config.get("Volumes") or {}))
         user, settings = config.get("User") or "", await self._settings(found.id)

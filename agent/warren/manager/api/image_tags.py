@@ -76,7 +76,7 @@ class ImageTagsApi:
         digest = found.findings.digest if found.findings else None
         if digest == "" and not kept.digest:
             # An imported image has no digest. Its record serves when a node without it is asked.
-            return ResolvedImage(settings=found.findings and found.findings.settings)
+            return ResolvedImage(settings=found.findings.settings if found.findings else None)
         if digests and digest != previous and not request.pull:
             if not previous:
                 return replace(kept, problem="its tasks may run different versions of it")

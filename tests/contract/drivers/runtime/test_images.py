@@ -12,6 +12,7 @@ from warren.drivers.runtime.cri_images import CriImages
 from warren.drivers.runtime.protocols import ImageStore, Runtime
 from warren.model.errors import ImageUnavailable
 from warren.model.image_names import repository_of
+from warren.model.image_settings import ImageSettings
 from warren.model.images import HostImage, ImageFindings
 from warren.model.services import PullPolicy
 from warren.testing.fake_images import FakeImages
@@ -25,6 +26,7 @@ from tests.contract.support.start_requests import FAILS, a_start_request
 
 _REGISTRY = registries.Settings(port=5010)
 PULLED = f"{_REGISTRY.address}/web:1"
+CHECKED = ImageSettings(test=("CMD", "ok"))
 FOREIGN = f"{_REGISTRY.address}/foreign:1"
 """An image with a single manifest for another architecture."""
 NOT_HERE = f"{_REGISTRY.address}/elsewhere:1"
@@ -78,7 +80,10 @@ async def host(request: pytest.FixtureRequest, runtime: Runtime) -> AsyncIterato
         fake.architectures = {FOREIGN: "s390x"}
         fake.findings = {
             PULLED: ImageFindings(
-                digest=digest_of(PULLED), architectures=("amd64", "s390x"), volumes=("/data",)
+                digest=digest_of(PULLED),
+                architectures=("amd64", "s390x"),
+                volumes=("/data",),
+                settings=CHECKED,
             ),
             FOREIGN: ImageFindings(
                 digest=digest_of(FOREIGN), architectures=("s390x",), volumes=("/data",)
@@ -123,10 +128,12 @@ async def test_an_image_that_was_imported_with_its_digest_was_not_pulled(
     store = CriImages(containerd.endpoint)
 
     found = [each for each in await store.images() if "registry.example/shop:1" in each.tags]
+    examined = await store.examine("registry.example/shop:1", None)
     await store.remove(found[0].id)
     await store.close()
 
     assert [image.digests for image in found] == [()]
+    assert (examined.digest, examined.settings) == ("", CHECKED)
 
 
 async def test_the_image_of_sandboxes_is_pinned(host: Host) -> None:
@@ -198,6 +205,7 @@ async def test_an_image_can_be_inspected_before_it_is_pulled(host: Host) -> None
     pulled = await host.image(PULLED)
 
     assert (found.architectures, found.volumes) == (("amd64", "s390x"), ("/data",))
+    assert found.settings == CHECKED
     assert before is None
     assert pulled is not None
     assert pulled.digests == (f"{repository_of(PULLED)}@{found.digest}",)
@@ -240,7 +248,9 @@ async def test_an_image_without_an_index_is_for_one_architecture(host: Host) -> 
 
 
 async def test_no_registry_is_asked_about_an_image_that_was_imported(host: Host) -> None:
-    assert await host.store.examine(PAUSE, None) == ImageFindings(digest="")
+    assert await host.store.examine(PAUSE, None) == ImageFindings(
+        digest="", settings=ImageSettings()
+    )
 
 
 async def test_an_image_missing_from_the_registry_is_reported(host: Host) -> None:

@@ -210,7 +210,7 @@ def test_an_image_of_a_registry_is_built_only_if_it_is_not_there(
     manager.hosts.image_findings[absent] = found
     up(warren)
 
-    assert first["shop-a"] == there
+    assert first["shop-a"] == f"{there}@{found.digest}"
     assert first["shop-b"].startswith(f"{absent}@")
     assert images(manager) == first
     assert f"image {there}: would be built" in up(warren, "--build", "--dry-run").err

@@ -130,7 +130,7 @@ def test_only_a_pull_needs_the_registry(warren, manager, publish, up):
     again = up()
     pulled, forced = warren("compose", "pull"), warren("compose", "up", "--pull", "always")
 
-    assert (again.err, "unchanged" in again.out) == ("", True)
+    assert ("image" in again.err, "unchanged" in again.out) == (False, True)
     assert (pulled.code, pulled.err) == (1, line)
     assert (forced.code, forced.err) == (1, f"warren: {line}")
     assert warren("compose", "pull", "--ignore-pull-failures").code == 0

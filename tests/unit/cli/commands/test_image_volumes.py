@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from warren.client import waits
 from warren.model import image_volumes
+from warren.model.image_settings import ImageSettings
 from warren.model.images import NO_RESPONSE, ImageFindings
 from warren.model.provenance import Provenance
 from warren.model.services import ServiceSpec
@@ -27,8 +28,9 @@ def directory(tmp_path, monkeypatch):
 
 @pytest.fixture
 def registry(manager):
-    findings = ImageFindings(digest="sha256:1", volumes=(f"{HTML}/", f"{HTML}/uploads"))
-    manager.hosts.image_findings["web:1"] = findings
+    digest, volumes = "sha256:" + "1" * 64, (f"{HTML}/", f"{HTML}/uploads")
+    findings = ImageFindings(digest=digest, volumes=volumes, settings=ImageSettings())
+    manager.hosts.image_findings |= dict.fromkeys(("web:1", f"web:1@{digest}"), findings)
 
 
 def up(warren, keys="", *options, update=""):

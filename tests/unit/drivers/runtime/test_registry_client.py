@@ -16,6 +16,7 @@ from warren.drivers.runtime import registry_client
 from warren.drivers.runtime.registry_client import RegistryClient
 from warren.drivers.runtime.registry_hosts import RegistryHost
 from warren.model.errors import ImageUnavailable
+from warren.model.image_settings import ImageSettings
 from warren.model.images import ImageFindings
 from warren.model.services import RegistryAuth, Secret
 from warren.pki.certificates import create_ca
@@ -34,7 +35,10 @@ def _blob(value: object) -> tuple[str, bytes]:
 
 
 CONFIG_DIGEST, CONFIG = _blob(
-    {"architecture": "arm64", "config": {"Volumes": {"/data": {}}, "User": "web"}}
+    {
+        "architecture": "arm64",
+        "config": {"Volumes": {"/data": {}}, "User": "web", "ExposedPorts": {"80/tcp": {}}},
+    }
 )
 MANIFEST_DIGEST, MANIFEST = _blob({"config": {"digest": CONFIG_DIGEST}})
 
@@ -100,7 +104,11 @@ def test_a_token_is_fetched_once_and_not_sent_to_a_redirect_target(address: str)
     found = examine(RegistryClient(), address)
 
     assert found == ImageFindings(
-        digest=MANIFEST_DIGEST, architectures=("arm64",), volumes=("/data",), user="web"
+        digest=MANIFEST_DIGEST,
+        architectures=("arm64",),
+        volumes=("/data",),
+        user="web",
+        settings=ImageSettings(ports=("80/tcp",)),
     )
     assert Registry.asked == [
         ("HEAD", "/v2/web/manifests/1", None),
