@@ -48,6 +48,8 @@ class Folder:
     """True if the volume exists in the cluster."""
     is_mounted: bool = False
     """True if a deployed service mounts the volume in place of the folder."""
+    became_read_only: bool = False
+    """True if the file has added `:ro` to each mount through which a deployed service writes."""
     file: str = ""
     """The file that a deployed service mounts from the volume, if the path is a file."""
     candidates: tuple[str, ...] = ()
@@ -171,6 +173,8 @@ def _folder(
         volume=next(iter(mounted or stored), name),
         exists=bool(mounted or stored),
         is_mounted=bool(mounted),
+        became_read_only=not any(use.is_writable for use in uses)
+        and any(each.source in mounted and not each.read_only for each in mounts),
         file=next((each.file for each in mounts if each.source in mounted), ""),
         candidates=tuple(stored) if len(stored) > 1 and not mounted else (),
         node_path=next(same, ""),

@@ -219,6 +219,13 @@ def _host_path(
     if not (is_local or is_hidden or scope.is_near(source)):
         return _node_path(source, mount, path, service)
     found = scope.read_path(source)
+    if folder.became_read_only and found is not None and (found.files or found.digest):
+        text = (
+            f"{folder.written} is now read-only, so its local files replace the volume "
+            f"{folder.volume}. The volume keeps its data, and removing :ro mounts it again"
+        )
+        service.diagnostics.converted(path, text)
+        return _local_path(source, found, mount, path, service)
     if folder.file:
         return _as_file_volume(source, folder.file, mount, path, service)
     if (is_local or is_hidden or found is not None) and _is_volume(source, found, mount, service):
@@ -351,7 +358,7 @@ def _as_file_volume(
     scope.fills[folder.volume] = source
     text = (
         f"{folder.written} is copied into the volume {folder.volume} only once. Copy later changes "
-        "with warren cp, or mount it with :ro from the start to deploy every change"
+        "with warren cp, or add :ro to deploy every change"
     )
     service.diagnostics.converted(path, text)
     return _mounted({"source": folder.volume, "target": mount["target"], "file": name}, mount)
@@ -408,7 +415,7 @@ def _volume_note(folder: Folder, *, has_files: bool) -> str:
     if not folder.is_writable:
         return (
             f"{written} remains the volume {volume}, as already deployed. To mount the folder's "
-            "files instead, run warren compose down first"
+            "files instead, remove :ro for one deployment, and then add it again"
         )
     state = "is" if folder.exists else "becomes"
     return (

@@ -108,6 +108,27 @@ def test_a_volume_stays_when_its_folder_gets_a_file(
     assert (ran.code, mounts_of(manager), files_in(manager)) == (0, [("volume", "shop-data")], {})
 
 
+def test_adding_ro_deploys_the_local_files_and_keeps_the_volume(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    write_compose("./data:/data")
+    write_files("data", {"app.conf": b"old"})
+    warren("compose", "up", "-d")
+    write_files("data", {"app.conf": b"new"})
+    write_compose("./data:/data:ro")
+
+    ran = warren("compose", "up", "-d")
+    configs, mounts = manager.state.services["shop-web"].spec.configs, mounts_of(manager)
+    write_compose("./data:/data")
+    warren("compose", "up", "-d")
+
+    assert [each.target for each in configs] == ["/data/app.conf"]
+    assert ("volume", "shop-data") not in mounts
+    assert "its local files replace the volume shop-data" in ran.err
+    assert mounts_of(manager) == [("volume", "shop-data")]
+    assert files_in(manager) == {"app.conf": b"old"}
+
+
 def test_an_interrupted_fill_is_completed_by_the_next_up(
     warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
 ) -> None:
