@@ -50,16 +50,12 @@ class PortForwarder:
             for listener in listeners.items():
                 threading.Thread(target=self._accept, args=listener, daemon=True).start()
             on_ready(watch.task_id)
-            while True:
-                try:
-                    list(watch)
-                except WarrenError:  # Opening it again tells whether the cause lasts.
-                    watch = self._reopen(client)
-
-    def _reopen(self, client: Client) -> RunningCommand:
+            with suppress(WarrenError):  # Opening it again tells whether the cause lasts.
+                list(watch)
         while True:
             try:
-                return self._open(client, 0)
+                with self._connect() as client:
+                    list(self._open(client, 0))
             except (PermissionDenied, Unauthenticated, NotFound):
                 raise
             except WarrenError:

@@ -18,7 +18,7 @@ from warren.model.jobs import ONE_OFF_LABEL, JobPolicy, LostAction, OneOff
 from warren.model.secrets import ConfigReference, FileKind, SecretReference
 from warren.model.services import RestartPolicy, ServiceSpec, TaskTemplate, with_template
 from warren.model.views import ServiceView
-from warren.model.volumes import Volume
+from warren.model.volumes import LOCAL, Volume
 from warren.state import mounts
 
 R = TypeVar("R", SecretReference, ConfigReference)
@@ -114,11 +114,12 @@ def declare(
     )
     job = with_template(job, slot_templates.for_slot(service, 1))
     job, left_out = _without_other_services(job, project)
-    job, read_only = _with_safe_mounts(job, now)
+    job, read_only = _with_safe_mounts(job, declaration, now)
     job = replace(
         _overridden(job, request, project.services[request.key]),
         one_off=one_off,
         health=None,
+        hostname_aliases=(),  # The service's name must lead to the service.
         stateful=False,
         restart=RestartPolicy(),
         # This signal is for the program that waits for the client.
@@ -158,10 +159,13 @@ def _without_other_services(job: ServiceSpec, project: Project) -> tuple[Service
     return replace(job, sidecars=tuple(kept)), notes
 
 
-def _with_safe_mounts(job: ServiceSpec, now: Deployment) -> tuple[ServiceSpec, list[str]]:
+def _with_safe_mounts(
+    job: ServiceSpec, declaration: Declaration, now: Deployment
+) -> tuple[ServiceSpec, list[str]]:
     """Mounts a volume read-only if its single writer could be on another node."""
-    volumes = (now.volumes.get(name) for name in mounts.writable_volumes(job))
-    remote = {v.spec.name for v in volumes if v and not v.is_local and not v.spec.shared}
+    is_safe = {e.spec.name: e.spec.shared or e.spec.driver == LOCAL for e in declaration.volumes}
+    is_safe |= {name: each.spec.shared or each.is_local for name, each in now.volumes.items()}
+    remote = {name for name in mounts.writable_volumes(job) if not is_safe.get(name, True)}
 
     def protect(_: str, view: ServiceSpec) -> ServiceSpec:
         changed = (replace(e, read_only=True) if e.source in remote else e for e in view.mounts)

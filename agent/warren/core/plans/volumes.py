@@ -150,6 +150,14 @@ def check_hold(state: ClusterState, name: str, timeout: timedelta) -> Volume:
     if volume.removing:
         raise FailedPrecondition(f"volume {name} is being removed")
     _check_not_moving(volume)
+    one_offs = (
+        t.service for t in mounts.live_tasks(state, name) if t.template.one_off and t.node_id
+    )
+    if volume.hold is None and (job := min(one_offs, default="")):
+        # The hold would stop the services, and then wait for what may be a forgotten shell.
+        raise FailedPrecondition(
+            f"a one-off command uses volume {name}: wait for it, or run warren service rm {job}"
+        )
     return volume
 
 

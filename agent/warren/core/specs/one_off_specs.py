@@ -14,8 +14,8 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     """Raises InvalidInput or FailedPrecondition if the spec is not a valid one-off."""
     one_off, path = spec.one_off, f"{spec.name}.one_off"
     before = state.services.get(spec.name)
-    if before is not None and (before.spec.one_off or one_off) and before.spec != spec:
-        raise FailedPrecondition(f"{spec.name} exists, and a one-off cannot be changed: remove it")
+    if before is not None and before.spec.one_off != one_off:
+        raise InvalidInput("cannot be changed: remove the service first", path=path)
     if one_off is None:
         return
     if spec.job is None or spec.job.schedule:

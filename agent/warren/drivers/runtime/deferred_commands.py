@@ -18,6 +18,7 @@ from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import oci_specs
 from warren.drivers.runtime.containerd_calls import invoke
 from warren.drivers.runtime.protocols import StartRequest
+from warren.files import write_atomic
 from warren.model.errors import FailedPrecondition
 
 _ANNOTATION = "warren.deferred-command"
@@ -58,6 +59,4 @@ def command_in(spec: dict[str, Any]) -> list[str]:
 
 
 def _copy(program: Path, target: Path) -> None:
-    target.unlink(missing_ok=True)
-    target.write_bytes(program.read_bytes())
-    target.chmod(0o555)
+    write_atomic(target, program.read_bytes(), mode=0o555, durable=False)

@@ -19,6 +19,7 @@ from warren.manager.leader import one_off_remover
 from warren.model import manifest
 from warren.model.accesses import AccessRole
 from warren.model.errors import FailedPrecondition, InvalidInput, PermissionDenied
+from warren.model.security import Allowances
 from warren.model.services import ServiceSpec
 from warren.state.cluster import ClusterState
 from warren.testing import invariants
@@ -42,6 +43,7 @@ services:
     secrets: [key]
     volumes: [uploads:/uploads]
     depends_on: [db]
+    restart: always
     healthcheck: {test: "true"}
   restore:
     image: stays-tools:1
@@ -133,6 +135,7 @@ def test_the_job_has_the_definition_in_the_file_and_gets_no_traffic(
     assert (job.user, job.working_dir) == ("7", "/tmp")
     assert [(e.name, Path(e.target).name) for e in job.secrets] == [("shop-fix-1-key", "key")]
     assert (job.ports, job.routes, job.aliases, job.open_ports) == ((), (), (), False)
+    assert job.hostname_aliases == ()
     assert "exists: use another --name" in warren("compose", "run", "--name=fix-1", "web", "x").err
 
 
@@ -190,6 +193,89 @@ def test_it_writes_beside_the_service_on_its_node_and_does_not_delay_its_update(
         process.send_signal(signal.SIGINT)
         assert process.wait(60) == 0
     assert "shop-shell" not in manager.state.services
+
+
+def test_a_stopped_dependency_is_started_and_a_stopped_service_is_not(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    succeed(warren, "up")
+    succeed(warren, "stop")
+
+    succeed(warren, "run", "web")
+
+    assert {task.service for task in manager.state.tasks.values() if task.ready} == {"shop-db"}
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        "expose: [80], x-warren: {proxy: true}",
+        "network_mode: host",
+        "deploy: {mode: global}",
+        "deploy: {replicas: 3}, volumes: ['data:/data']",
+        "x-warren: {job: {schedule: '0 3 * * *'}}",
+        "x-warren: {stateful: true, mounts: [{source: own, target: /own, per_slot: true}]}",
+        "x-warren: {placement: {apart_from: [shop-db]}}, configs: [page]",
+        "volumes: ['./site:/site:ro']",
+    ],
+)
+def test_any_kind_of_service_has_a_one_off(
+    warren: Run, manager: InMemoryManager, keys: str
+) -> None:
+    nodes = {
+        k: replace(v, description=replace(v.description, allows=Allowances(host_network=True)))
+        for k, v in manager.state.nodes.items()
+    }
+    manager.state = replace(manager.state, nodes=nodes)
+    Path("site").mkdir()
+    Path("site/page").write_text("welcome")
+    Path("compose.yaml").write_text(
+        "name: shop\nvolumes: {data: }\nconfigs: {page: {content: hello}}\nservices:\n"
+        "  db: {image: 'db:1'}\n  setup: {image: 'ends:1'}\n"
+        f"  web: {{image: 'web:1', {keys},\n"
+        "    depends_on: {setup: {condition: service_completed_successfully}}}\n"
+    )
+    succeed(warren, "up")
+    before = objects(manager.state)
+
+    succeed(warren, "run", "--wait-timeout", "20s", "web", "true")
+
+    assert objects(manager.state) == before
+
+
+def test_a_volume_that_may_be_written_on_another_node_is_read_only(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    nfs = "{driver_opts: {type: nfs, o: addr=192.0.2.7, device: ':/uploads'}}"
+    Path("compose.yaml").write_text(PROJECT.replace("uploads: }", f"uploads: {nfs}}}"))
+
+    ran = succeed(warren, "run", "-d", "--name", "x", "web", "true")
+
+    assert "volume shop-uploads is neither local nor shared, so it is read-only" in ran.err
+    job = manager.state.services["shop-x"].spec
+    writable = replace(job, name="shop-y", mounts=(replace(job.mounts[0], read_only=False),))
+    with connect() as client, pytest.raises(FailedPrecondition, match="may be on another node"):
+        client.apply_service(writable, ("name", "image", "job", "stack", "one_off", "mounts"))
+
+
+def test_a_sidecar_names_its_alternative_and_is_left_out(warren: Run) -> None:
+    sidecar = (
+        "  agent: {image: 'agent:1', network_mode: 'service:web', restart: always}\n  restore:"
+    )
+    Path("compose.yaml").write_text(PROJECT.replace("  restore:", sidecar))
+
+    assert "use warren compose exec agent" in warren("compose", "run", "agent").err
+    assert "runs without the sidecar agent" in succeed(warren, "run", "web").err
+
+
+def test_a_backup_does_not_stop_the_service_to_wait_for_it(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    succeed(warren, "up")
+    job = start(warren, manager, "web", "sh")
+
+    with connect() as client, pytest.raises(FailedPrecondition, match=f"service rm {job.name}"):
+        client.hold_volume("shop-uploads")
 
 
 def test_a_second_copy_of_a_running_service_does_not_get_its_data(warren: Run) -> None:
@@ -325,7 +411,7 @@ def test_a_deployer_runs_its_own_command_and_attaches_to_nothing_else(
         ({"job": None}, "is only valid for a job"),
         ({"name": "blog-run"}, "a name that starts with the stack's"),
         ({"name": "blog-run", "stack": "blog"}, "service shop-web is not in stack blog"),
-        ({"name": "shop-web", "job": None}, "a one-off cannot be changed"),
+        ({"name": "shop-web", "job": None}, "one_off: cannot be changed"),
         (
             {
                 "name": "blog-run",
