@@ -10,7 +10,7 @@ module: warren_compose
 short_description: Deploy an application from Compose files to a Warren cluster
 version_added: 0.2.0
 description:
-  - Deploys or removes an application, like C(warren compose up) and C(warren compose down).
+  - Deploys, stops or removes an application, like C(warren compose).
   - The files are parsed as in Docker Compose, with variables from the module's environment.
     Unsupported features are rejected in a single error that lists the file, line and key of each.
   - Services are deployed in C(depends_on) order. The module always waits for services that others
@@ -22,7 +22,7 @@ options:
   src:
     description:
       - Compose files on the host where the module runs. Later files override earlier ones.
-      - Required, unless O(state=absent) and O(name) is set.
+      - Required with O(state=present). For the other states, O(name) is sufficient.
     type: list
     elements: path
   name:
@@ -43,13 +43,41 @@ options:
     elements: path
     default: []
   state:
-    description: Whether the application should be deployed or removed.
+    description:
+      - V(present) deploys the application, and starts the services that are stopped.
+      - V(absent) removes it.
+      - V(stopped), V(started) and V(restarted) act on the deployed services, and do not apply
+        changes to the files. Added in version 0.4.0.
     type: str
-    choices: [present, absent]
+    choices: [present, absent, stopped, started, restarted]
     default: present
+  services:
+    description:
+      - The services to act on, by their names in the files. The default is all of them.
+      - With O(state=present), their dependencies are deployed too, and nothing is removed. It
+        cannot be used with O(state=absent).
+    type: list
+    elements: str
+    default: []
+    version_added: 0.4.0
+  dependencies:
+    description: Whether O(state=present) also deploys the dependencies of O(services).
+    type: bool
+    default: true
+    version_added: 0.4.0
+  recreate:
+    description:
+      - V(auto) replaces the tasks of the services that have changed, and V(always) those of all
+        selected services.
+      - V(never) only creates, starts and scales services, and changes or removes none.
+    type: str
+    choices: [auto, always, never]
+    default: auto
+    version_added: 0.4.0
   prune_volumes:
     description:
-      Whether to also remove volumes that are no longer in the files, including their data.
+      Whether to also remove volumes that are no longer in the files, including their data. It has
+      no effect with O(services) or O(recreate=never).
     type: bool
     default: false
   without_docker_socket:
@@ -89,7 +117,9 @@ attributes:
     details:
       - Shows the changed fields, the objects that would be removed, and the plan of each rollout.
   idempotent:
-    support: full
+    support: partial
+    details:
+      - O(state=restarted) and O(recreate=always) replace the tasks in every run.
 seealso:
   - module: warren.core.warren_apply
 """
@@ -100,6 +130,12 @@ EXAMPLES = r"""
     src: [shop/compose.yaml]
   environment:
     TAG: "1.6"
+
+- name: Stop one of its services
+  warren.core.warren_compose:
+    name: shop
+    services: [worker]
+    state: stopped
 
 - name: Remove the application and keep its volumes
   warren.core.warren_compose:
@@ -119,6 +155,7 @@ notes:
 services:
   description:
     - The result for each service, in order, as M(warren.core.warren_service) returns it.
+    - For a stop, start or restart, each has only C(name), C(changed) and C(plan).
   returned: on success, and if waiting fails
   type: list
   elements: dict
@@ -182,7 +219,12 @@ error:
 
 from typing import Any
 
-from ansible_collections.warren.core.plugins.module_utils.api import builds, compose, declarations
+from ansible_collections.warren.core.plugins.module_utils.api import (
+    builds,
+    compose,
+    declarations,
+    stops,
+)
 from ansible_collections.warren.core.plugins.module_utils.api.warren import (
     WAIT_ARGUMENTS,
     WarrenModule,
@@ -198,7 +240,14 @@ def main() -> None:
             "name": {"type": "str"},
             "profiles": {"type": "list", "elements": "str", "default": []},
             "env_files": {"type": "list", "elements": "path", "default": []},
-            "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+            "state": {
+                "type": "str",
+                "choices": ["present", "absent", *stops.ACTIONS],
+                "default": "present",
+            },
+            "services": {"type": "list", "elements": "str", "default": []},
+            "dependencies": {"type": "bool", "default": True},
+            "recreate": {"type": "str", "choices": ["auto", "always", "never"], "default": "auto"},
             "prune_volumes": {"type": "bool", "default": False},
             "without_docker_socket": {"type": "bool", "default": False},
             "pull": {"type": "str", "choices": ["always", "missing", "never"]},
@@ -213,13 +262,18 @@ def main() -> None:
 
 
 def reconcile(module: WarrenModule) -> dict[str, Any]:
-    """Deploys or removes the application, depending on `state`."""
+    """Brings the application into the requested `state`."""
     params = module.params
     files, name = params["src"] or [], params["name"] or ""
     load_options = {"profiles": params["profiles"], "env_files": params["env_files"]}
+    if params["state"] in stops.ACTIONS:
+        return stop_or_start(module, compose.name_of(module, files, name, **load_options))
     projects = ()
     if params["state"] == "present":
-        projects = compose.projects_of(module, files, project_name=name, **load_options)
+        choices = compose.choices_of(module)
+        projects = compose.projects_of(module, files, choices, project_name=name, **load_options)
+    elif params["services"]:
+        module.fail_json(msg="services: cannot be used with state: absent", error="InvalidInput")
     owner = projects[0].name if projects else compose.name_of(module, files, name, **load_options)
     declaration, ownership = declarations.application_declaration(module, projects, owner)
     with module.client() as client:
@@ -231,6 +285,14 @@ def reconcile(module: WarrenModule) -> dict[str, Any]:
         applied = builds.readable(applied, images)
         results = declarations.results_of(module, client, applied, owner)
     return {**builds.with_results(results, images), "notes": compose.notes_of(projects)}
+
+
+def stop_or_start(module: WarrenModule, stack: str) -> dict[str, Any]:
+    """Stops, starts or restarts the selected services of the deployed application."""
+    with module.client() as client:
+        result = stops.act(module, client, compose.selected_views(module, client, stack))
+    unused: dict[str, Any] = {key: [] for key in ("notes", "routes", "objects", "pruned", "builds")}
+    return {**unused, **result}
 
 
 if __name__ == "__main__":

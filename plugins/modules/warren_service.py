@@ -32,8 +32,10 @@ options:
       - V(absent) stops its tasks and removes it.
       - V(restarted) replaces the tasks of an existing service one at a time, without a new
         revision. It accepts no options that change the service. Added in version 0.3.0.
+      - V(stopped) stops the tasks of an existing service and keeps everything else, until
+        V(started). Neither accepts options that change the service. Added in version 0.4.0.
     type: str
-    choices: [present, absent, restarted]
+    choices: [present, absent, restarted, stopped, started]
     default: present
   expected_version:
     description: Fail with V(Conflict) unless the service has this version. V(0) disables the check.
@@ -621,7 +623,7 @@ from datetime import timedelta
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.api import builds
+from ansible_collections.warren.core.plugins.module_utils.api import builds, stops
 from ansible_collections.warren.core.plugins.module_utils.api.diffs import to_yaml
 from ansible_collections.warren.core.plugins.module_utils.api.service_arguments import (
     SERVICE_ARGUMENTS,
@@ -655,7 +657,7 @@ def main() -> None:
             "name": {"type": "str", "required": True},
             "state": {
                 "type": "str",
-                "choices": ["present", "absent", "restarted"],
+                "choices": ["present", "absent", "restarted", "stopped", "started"],
                 "default": "present",
             },
             "expected_version": {"type": "int", "default": 0},
@@ -666,7 +668,7 @@ def main() -> None:
         }
     )
     states = {"present": present, "absent": absent, "restarted": restarted}
-    run(module, lambda: states[module.params["state"]](module))
+    run(module, lambda: states.get(module.params["state"], stopped_or_started)(module))
 
 
 def present(module: WarrenModule) -> dict[str, Any]:
@@ -694,8 +696,7 @@ def _build_and_deploy(module: WarrenModule, manifest: dict[str, Any]) -> dict[st
 def restarted(module: WarrenModule) -> dict[str, Any]:
     """Restarts the service and optionally waits until all its tasks are replaced."""
     name, version = module.params["name"], module.params["expected_version"]
-    if option := next((key for key in _manifest(module.params) if key != "name"), ""):
-        raise InvalidInput("cannot be used with state: restarted", path=option)
+    _require_no_changes(module)
     with module.client() as client:
         result = planned = restarts.request(client, name, expected_version=version, dry_run=True)
         if not module.check_mode:
@@ -711,6 +712,28 @@ def restarted(module: WarrenModule) -> dict[str, Any]:
             "plan": list(planned.plan),
             "diff": {"prepared": "".join(f"{line}\n" for line in planned.plan)},
         }
+
+
+def stopped_or_started(module: WarrenModule) -> dict[str, Any]:
+    """Stops or starts the service, and optionally waits for its tasks."""
+    name = module.params["name"]
+    _require_no_changes(module)
+    if module.params["expected_version"]:
+        raise InvalidInput("cannot be used to stop or start a service", path="expected_version")
+    with module.client() as client:
+        result = stops.act(module, client, [client.get_service(name)])
+        return {
+            **current(client, client.get_service(name)),
+            **_NO_ROLLOUT,
+            "changed": result["changed"],
+            "plan": [line for each in result["services"] for line in each["plan"]],
+            "diff": result["diff"],
+        }
+
+
+def _require_no_changes(module: WarrenModule) -> None:
+    if option := next((key for key in _manifest(module.params) if key != "name"), ""):
+        raise InvalidInput(f"cannot be used with state: {module.params['state']}", path=option)
 
 
 def absent(module: WarrenModule) -> dict[str, Any]:

@@ -160,3 +160,49 @@ def test_a_service_that_watches_docker_is_left_out_on_request(
 
     assert list(manager.state.services) == ["shop-web"]
     assert "services.updates: is left out" in result["notes"][0]
+
+
+def test_selected_services_are_deployed_and_nothing_is_removed(
+    call: Call, manager: InMemoryManager, file: Path
+) -> None:
+    file.write_text("name: shop\nservices: {web: {image: 'web:1'}, db: {image: 'db:1'}}")
+    options: dict[str, Any] = {"src": [str(file)], "wait": False}
+
+    web, db, again = call(
+        task("warren_compose", {**options, "services": ["web"]}),
+        task("warren_compose", {**options, "services": ["db"]}),
+        task("warren_compose", {**options, "services": ["db"]}),
+    ).results
+    manager.wait_until(lambda state: sum(each.ready for each in state.tasks.values()) == 2)
+    forced = call(task("warren_compose", {**options, "recreate": "always"}, check=True)).result
+
+    assert [each["changed"] for each in (web, db, again, forced)] == [True, True, False, True]
+    assert [each["service"]["name"] for each in web["services"]] == ["shop-web"]
+    assert sorted(manager.state.services) == ["shop-db", "shop-web"]
+
+
+def test_services_are_stopped_and_started(call: Call, manager: InMemoryManager, file: Path) -> None:
+    file.write_text("name: shop\nservices: {web: {image: 'web:1'}, db: {image: 'db:1'}}")
+    stop = {"name": "shop", "services": ["web"], "state": "stopped"}
+    call(task("warren_compose", {"src": [str(file)]}))
+
+    def stopped() -> list[str]:
+        return sorted(name for name, each in manager.state.services.items() if each.stopped)
+
+    planned = call(task("warren_compose", stop, check=True, diff=True)).result
+    assert (planned["summary"], stopped()) == (["shop-web: would be stopped"], [])
+    results = call(
+        task("warren_compose", stop, diff=True),
+        task("warren_compose", stop),
+        task("warren_service", {"name": "shop-db", "state": "stopped"}),
+    ).results
+    assert stopped() == ["shop-db", "shop-web"]
+    results += call(
+        task("warren_service", {"name": "shop-db", "state": "started", "wait": False}),
+        task("warren_service", {"name": "shop-db", "state": "started", "wait": False}),
+        task("warren_compose", {"name": "shop", "state": "started", "wait": False}),
+    ).results
+
+    assert [each["changed"] for each in results] == [True, False, True, True, False, True]
+    assert "shop-web.1" in planned["diff"]["prepared"]
+    assert (results[0]["diff"], stopped()) == (planned["diff"], [])

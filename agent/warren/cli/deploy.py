@@ -1,6 +1,6 @@
 """Applies service specs, waits for them, and formats plans. Several commands share this."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from warren.client import Client
 
 Specs = Sequence[tuple[ServiceSpec, tuple[str, ...]]]
+MoreKeys = Callable[[Sequence[ServiceView]], Sequence[dict[str, Any]]]
+"""A function that gets the final views, and returns what to add to the report of each."""
 
 
 def read_manifests(path: str) -> list[Any]:
@@ -66,7 +68,12 @@ def result_status(response: Any) -> str:
     return "created" if response.before is None else "changed" if response.changed else "unchanged"
 
 
-def wait_and_report(options: Options, client: "Client", applied: Sequence[ServiceApplied]) -> int:
+def wait_and_report(
+    options: Options,
+    client: "Client",
+    applied: Sequence[ServiceApplied],
+    more_keys: MoreKeys | None = None,
+) -> int:
     """Waits for the applied services, unless `--detach` is set, and prints the results."""
     from warren.client import rollouts
     from warren.reports import service_reports
@@ -92,8 +99,10 @@ def wait_and_report(options: Options, client: "Client", applied: Sequence[Servic
                 raise rollouts.explained(client, error) from None
             views.append(view)
     print_route_problems(options, client, applied)
+    more = more_keys(views) if more_keys else [{}] * len(views)
     if options.output != "table":
-        return common.show_data(options, [service_reports.report(view) for view in views])
+        data = [service_reports.report(view) | keys for view, keys in zip(views, more, strict=True)]
+        return common.show_data(options, data)
     for each, view in zip(applied, views, strict=True):
         result = result_status(each)
         live = view.rollout if view.rollout and view.rollout.rollout.live else None

@@ -58,9 +58,10 @@ from warren.cli.commands import (
     usage,
     volume,
 )
+from warren.cli.commands.compose import selection
 from warren.cli.output import terminal
 from warren.cli.parser import Parser
-from warren.model.errors import WarrenError
+from warren.model.errors import NotFound, WarrenError
 
 _COMMANDS = (
     init,
@@ -141,7 +142,9 @@ def _run(words: list[str]) -> int:
     except WarrenError as error:
         from warren.cli.output import hints
 
-        print(f"warren: {hints.for_command(str(error), options)}", file=sys.stderr)
+        is_unknown = isinstance(error, NotFound)
+        advice = selection.short_name_advice(words, options) if is_unknown else ""
+        print(f"warren: {hints.for_command(str(error), options)}{advice}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
         return 130

@@ -35,6 +35,8 @@ class Parser(argparse.ArgumentParser):
 
     arguments = ""
     """The `dest` of the option that holds the arguments for the process."""
+    names = ""
+    """The `dest` of a list of names that options may interrupt, as in `logs web -f db`."""
     alternatives: Mapping[str, str] = {}
     """What to use instead of the commands that another tool has at this place."""
     _parsing_intermixed = False
@@ -58,6 +60,8 @@ class Parser(argparse.ArgumentParser):
             return super().parse_known_args(words, namespace)
         if not self.arguments:
             found, unknown = super().parse_known_args(words, namespace)
+            while self.names and unknown and not unknown[0].startswith("-"):
+                setattr(found, self.names, [*getattr(found, self.names), unknown.pop(0)])
             if unknown:
                 self.error(self._unknown(unknown[0]))
             return found, []

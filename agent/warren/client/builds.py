@@ -143,6 +143,20 @@ def prepare(
     return _pinned(declaration, results), tuple(results.values())
 
 
+def reuse(client: "Client", declaration: Declaration, ownership: Ownership) -> Declaration:
+    """Returns the declaration with the images that were built last, without reading the sources."""
+    results = {}
+    for build in declaration.builds:
+        if not _is_built(client, build, declaration, ownership, BuildOptions()):
+            continue
+        name = pushed_name(build.image)
+        if (found := client.find_pushed_image(name)) is None:
+            raise FailedPrecondition(f"image {name} has not been built: run warren compose build")
+        digest = found.image.digest
+        results[name] = BuildResult(image=name, source_hash="", platforms=(), digest=digest)
+    return _pinned(replace(declaration, builds=()), results)
+
+
 def readable(result: T) -> T:
     """Returns the result of a dry run with words in place of the digest of an unbuilt image."""
     planned: Any = result

@@ -9,7 +9,7 @@ This module raises only `model.errors`. It must not use threads or a daemon's ev
 """
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any, TypeVar
 
@@ -376,13 +376,25 @@ class Client(
         terminal: tuple[int, int] | None = None,
         timeout: timedelta = timedelta(),
         user: str = "",
+        env: Mapping[str, str] | None = None,
+        working_dir: str = "",
+        detach: bool = False,
     ) -> RunningCommand:
         """Starts a command in a running task, with streamed input and output. It is never retried.
 
         `terminal` allocates a terminal with that many columns and rows. A `timeout` of 0 means no
-        limit. `user` (`USER` or `USER:GROUP`) overrides the task's user.
+        limit. `user` (`USER` or `USER:GROUP`) overrides the task's user. With `detach`, the command
+        keeps running without a stream, and the exit code is 0 once it has started.
         """
-        start = warren_pb2.ExecStart(task=task, command=command, input=has_input, user=user)
+        start = warren_pb2.ExecStart(
+            task=task,
+            command=command,
+            input=has_input,
+            user=user,
+            env=[f"{name}={value}" for name, value in (env or {}).items()],
+            working_dir=working_dir,
+            detach=detach,
+        )
         start.timeout.FromTimedelta(timeout)
         if terminal is not None:
             start.terminal.columns, start.terminal.rows = terminal

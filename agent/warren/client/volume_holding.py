@@ -298,7 +298,7 @@ def run(
 
 def _obstacles(client: "Client", resumed: Sequence[str]) -> dict[str, str]:
     """Returns what keeps services from starting until a person acts, by `service NAME`."""
-    found = {}
+    found: dict[str, str] = {}
     with suppress(WarrenError):  # The first releases have no pushed images.
         for image in (each for each in client.list_pushed_images() if not each.nodes):
             found |= dict.fromkeys(image.used_by, "no node has its image: deploy or push it again")

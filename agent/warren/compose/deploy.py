@@ -8,8 +8,9 @@ The first wave includes all other objects, except routes, which follow their ser
 prunes what the project no longer declares, because a removed service may hold a port that another
 one needs.
 
-As in Docker, services that have exited are started again, except one-off tasks that have done what
-other services wait for.
+As in Docker, services that are stopped or have exited are started again, except one-off tasks that
+have done what other services wait for. A stopped service gets its changes first, so that its old
+revision does not run again.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -20,8 +21,8 @@ from itertools import pairwise
 from typing import Any
 
 from warren.client import Client, declaration_files, restarts, rollouts, runs, waits, watching
-from warren.client.answers import DeclarationApplied, ServiceRestarted
-from warren.compose import handovers, populate
+from warren.client.answers import DeclarationApplied, ServiceRestarted, ServicesActed
+from warren.compose import handovers, populate, side_effects
 from warren.compose.converting import (
     ConvertedProject,
     builds,
@@ -36,7 +37,7 @@ from warren.compose.converting.names import label, stack
 from warren.compose.converting.proxies import projects as proxies
 from warren.compose.converting.proxies.ingress import Ingress
 from warren.compose.project import ImageLookup, Project
-from warren.model import containers, declarations
+from warren.model import containers, declarations, stops
 from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.dependencies import DependencyCondition
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound, WaitFailed
@@ -55,6 +56,10 @@ _ROUTE_OPTIONS_SINCE = versions.FIELDS_SINCE[Route, "forward_auth"]
 _SUBPATHS_SINCE = versions.FIELDS_SINCE[Route, "subpaths_only"]
 _IMAGE_VOLUMES_SINCE = versions.FIELDS_SINCE[ServiceSpec, "keep_image_volumes"]
 _STARTED = Change(path="state", before="exited", after="running")
+_RESUMED = Change(path="state", before="stopped", after="running")
+_RECREATED = Change(path="state", before="running", after="recreated")
+
+_Request = Callable[..., ServiceRestarted | ServicesActed]
 
 
 def convert_for(
@@ -170,6 +175,23 @@ def apply(
     This does not wait for the last wave. Raises WaitFailed if a service of an earlier wave does not
     meet its condition.
     """
+    side_effects.apply(client, converted.selection, planned)
+    progress = on_service, on_rollout, on_fill
+    applied = _apply_waves(client, converted, declaration, ownership, planned, timeout, *progress)
+    return side_effects.added_to(applied, converted.selection)
+
+
+def _apply_waves(
+    client: Client,
+    converted: ConvertedProject,
+    declaration: Declaration,
+    ownership: Ownership,
+    planned: DeclarationApplied,
+    timeout: timedelta,
+    on_service: waits.Progress | None,
+    on_rollout: rollouts.Progress | None,
+    on_fill: populate.Progress,
+) -> DeclarationApplied:
     names = [each.spec.name for each in declaration.services]
     order = waves.waves(names, converted.dependencies)
     awaited = waves.required_conditions(converted.dependencies)
@@ -223,7 +245,10 @@ def apply(
 def with_starts(
     client: Client, converted: ConvertedProject, planned: DeclarationApplied
 ) -> DeclarationApplied:
-    """Adds the exited services that `apply` would start to the result of a dry run."""
+    """Adds the starts and restarts of `apply` to the result of a dry run, and checks them."""
+    side_effects.check(converted.selection, planned)
+    side_effects.apply(client, converted.selection, planned, dry_run=True)
+    planned = side_effects.added_to(planned, converted.selection)
     names = [each["name"] for each in converted.sections["services"]]
     return start_exited(client, converted, planned, names, dry_run=True)
 
@@ -236,30 +261,40 @@ def start_exited(
     *,
     dry_run: bool = False,
 ) -> DeclarationApplied:
-    """Starts the exited tasks of the named services, and adds that to the result."""
+    """Starts or recreates the tasks of the named services, and adds that to the result."""
     awaited = waves.required_conditions(converted.dependencies)
     own = {each["name"] for each in converted.sections["services"]}.intersection(names)
 
     def start(each: ServiceApplied) -> ServiceApplied:
         spec = each.after
-        if spec.name not in own or each.before is None or each.rollout:
+        if spec.name not in own or each.before is None:
             return each
         view = client.get_service(spec.name)
+        if view.service.stopped:
+            warnings = tuple(line for line in each.warnings if line != stops.message(spec.name))
+            return with_request(replace(each, warnings=warnings), client.start_service, _RESUMED)
+        if each.rollout or spec.is_job:
+            return each
+        if spec.name in converted.selection.recreated:
+            return with_request(each, partial(restarts.request, client), _RECREATED)
         is_one_off = awaited.get(spec.name) is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY
         exited = (t for t in restarts.exited_tasks(view) if not (is_one_off and t.done))
         # After a dry run, the view still has the slots that the change removes.
         if not any(spec.is_global or task.slot <= spec.replicas for task in exited):
             return each
         # Managers of an older release do not know `exited_only`, so it is set only if it matters.
-        request: Callable[..., ServiceRestarted] = partial(restarts.request, client)
+        request: _Request = partial(restarts.request, client)
         if any(task.wanted for task in view.tasks):
             request = partial(client.restart_service, exited_only=True)
-        started = request(spec.name, dry_run=True)
+        return with_request(each, request, _STARTED)
+
+    def with_request(each: ServiceApplied, request: _Request, change: Change) -> ServiceApplied:
+        started = request(each.after.name, dry_run=True)
         if not dry_run:
-            request(spec.name)
+            request(each.after.name)
         if not started.changed:
             return each
-        changes, plan = (*each.changes, _STARTED), (*each.plan, *started.plan)
+        changes, plan = (*each.changes, change), (*each.plan, *started.plan)
         return replace(each, changed=True, changes=changes, plan=plan)
 
     services = tuple(map(start, applied.services))

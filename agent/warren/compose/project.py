@@ -77,6 +77,8 @@ class Project:
         default_factory=dict, compare=False, repr=False
     )
     """The variables that `env_file` defines, by the path of the service, such as `services.web`."""
+    disabled: tuple[str, ...] = field(default=(), compare=False)
+    """The services whose profiles are not enabled."""
     notes: tuple[Note, ...] = ()
     locations: Mapping[str, SourceLocation] = field(default_factory=dict)
     """The source location of each path, down to the keys of services."""

@@ -38,6 +38,7 @@ class Feature(Enum):
     SUBPATH_ROUTES = "routes with subpaths_only"
     ONE_OFFS = "one-off jobs"
     PORT_FORWARDING = "port forwarding"
+    EXEC_OPTIONS = "exec with --env, --workdir or --detach"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))

@@ -1,6 +1,6 @@
 """Lists the URLs at which clients reach services: their routes and their published ports."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from warren.model import units
@@ -14,6 +14,13 @@ from warren.reports.node_reports import public_address
 
 _SCHEMES = {80: "http", 3000: "http", 8000: "http", 8080: "http", 443: "https", 8443: "https"}
 """The schemes of the TCP ports on which containers usually serve websites."""
+_CERTIFICATES = {
+    "wanted": "certificate not ordered yet",
+    "ordered": "certificate is being ordered; see warren certificate ls",
+    "issued": "certificate issued",
+    "failed": "certificate order failed",
+    "own": "own certificate",
+}
 
 
 def of_services(
@@ -36,6 +43,15 @@ def of_route(route: Route, host: str = "") -> str:
     """Returns the URL of a route. `host` replaces the route's own."""
     scheme = "http" if route.tls is RouteTls.OFF else "https"
     return f"{scheme}://{host or route.host}{'' if route.path == '/' else route.path}"
+
+
+def line(url: Mapping[str, Any]) -> str:
+    """Returns an entry of `of_services` as text."""
+    state = _CERTIFICATES.get(url["certificate"], "")
+    if url["expires_at"]:
+        state += f", valid until {url['expires_at'][:10]}"
+    remarks = "; ".join(filter(None, (state, *url["problems"])))
+    return f"{url['service']} is at {url['url']}{f' ({remarks})' if remarks else ''}"
 
 
 def _route(view: RouteView, nodes: Sequence[NodeView]) -> dict[str, Any]:
@@ -65,7 +81,7 @@ def _ports(view: ServiceView, nodes: Sequence[NodeView]) -> Iterator[dict[str, A
 
 def _scheme(port: Port) -> str:
     if port.protocol is not Protocol.TCP:
-        return port.protocol.value
+        return str(port.protocol.value)
     return "http" if port.app_protocol is AppProtocol.HTTP else _SCHEMES.get(port.target, "tcp")
 
 
@@ -74,5 +90,5 @@ def _bracketed(address: str) -> str:
 
 
 def _url(url: str, service: str) -> dict[str, Any]:
-    empty = {"route": None, "certificate": None, "expires_at": None, "problems": []}
-    return {"url": url, "service": service, **empty}
+    empty = dict.fromkeys(("route", "certificate", "expires_at"))
+    return {"url": url, "service": service, **empty, "problems": []}

@@ -106,6 +106,8 @@ class FakeCommand:
             stdout=self._theirs["stdout"],
             stderr=self._theirs["stderr"],
             start_new_session=True,
+            cwd=self._order.working_dir or None,
+            env=os.environ | dict(each.split("=", 1) for each in self._order.env),
         )
         for descriptor in set(self._theirs.values()):
             os.close(descriptor)

@@ -27,11 +27,13 @@ if TYPE_CHECKING:
     from warren.client import Client
     from warren.client.answers import DeclarationApplied
     from warren.compose.converting import ConvertedProject
+    from warren.compose.selections import Choices
     from warren.model.declarations import Declaration, Ownership
+    from warren.model.views import ServiceView
 
 
 def projects_of(
-    module: WarrenModule, files: Sequence[str], **load_options: Any
+    module: WarrenModule, files: Sequence[str], choices: Choices | None = None, **load_options: Any
 ) -> tuple[ConvertedProject, ...]:
     """Converts the Compose files to one application, or to none if there are no files.
 
@@ -43,18 +45,53 @@ def projects_of(
     _require(module)
     from warren.compose import reading
 
-    project = reading.load(files, environment=os.environ, **load_options)
+    named: dict[str, Any] = {"services": choices.services} if choices else {}
+    project = reading.load(files, environment=os.environ, **named, **load_options)
     owner = module.params.get("owner") or ""
     # An older release of the package lacks these parameters.
     consent = {"without_docker_socket": True} if module.params["without_docker_socket"] else {}
     pins = {"awaits_images": True} if find_spec("warren.compose.images") else {}
     with module.client() as client:
         converted = _convert_for(module)(client, project, owner, **consent, **pins)
+        if choices:
+            from warren.compose import selections
+
+            converted = selections.select(client, converted, project, choices)
     if module.check_mode:
         for note in notes_of((converted,)):
             module.warn(note)
     converted.raise_for_errors()
     return (converted,)
+
+
+def choices_of(module: WarrenModule) -> Choices | None:
+    """Returns the selection of warren_compose, or None for a plain deployment of everything."""
+    params = module.params
+    if not params["services"] and params["recreate"] == "auto":
+        return None
+    try:
+        from warren.compose.selections import Choices, Recreate
+    except ImportError as error:
+        module.fail_json(msg=imports.advice(error))
+    return Choices(
+        services=params["services"],
+        dependencies=params["dependencies"],
+        recreate=Recreate(params["recreate"]),
+    )
+
+
+def selected_views(module: WarrenModule, client: Client, name: str) -> Sequence[ServiceView]:
+    """Returns the deployed services that warren_compose stops, starts or restarts."""
+    try:
+        from warren.compose.members import to_restart, to_start, to_stop
+    except ImportError as error:
+        module.fail_json(msg=imports.advice(error))
+    from warren.client import stacks
+
+    stack, keys = stacks.read(client, name), module.params["services"]
+    if module.params["state"] == "restarted":
+        return to_restart(stack, keys, None)
+    return (to_stop if module.params["state"] == "stopped" else to_start)(stack, keys)
 
 
 def name_of(module: WarrenModule, files: Sequence[str], name: str, **load_options: Any) -> str:

@@ -100,10 +100,12 @@ def application_declaration(
     """Returns an application's declaration with pruning enabled. With no project, all is pruned."""
     sections = projects[0].sections_with_defaults if projects else {}
     mask_secrets(module, sections)
+    # An older release of the package has no partial deployments.
+    is_partial = any(each.selection.is_partial for each in projects if hasattr(each, "selection"))
     ownership = declarations.Ownership(
         owner=owner,
-        prune=True,
-        prune_volumes=module.params["prune_volumes"],
+        prune=not is_partial,
+        prune_volumes=module.params["prune_volumes"] and not is_partial,
         allow_empty=not projects,
         take_over=module.params["take_over"],
     )

@@ -80,6 +80,7 @@ def wait_and_report(
     client: "Client",
     applied: "DeclarationApplied",
     reapply: "Reapply | None" = None,
+    more_keys: deploy.MoreKeys | None = None,
 ) -> int:
     """Waits for the applied changes, unless `--detach` is set, and prints the results."""
     from warren.client import declarations, rollouts
@@ -91,7 +92,7 @@ def wait_and_report(
     for line in imported_files.wait_declared(client, applied, timeout):
         common.print_stderr(line)
     has_output = applied.services or options.output != "table"
-    code = deploy.wait_and_report(options, client, applied.services) if has_output else 0
+    code = deploy.wait_and_report(options, client, applied.services, more_keys) if has_output else 0
     deploy.print_route_problems(options, client, applied.routes)
     for each in declarations.outcomes(applied):
         for warning in getattr(each.answer, "warnings", ()) if each.kind not in _REPORTED else ():

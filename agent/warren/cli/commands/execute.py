@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
+from warren.cli.options import variables
 from warren.model import containers, exit_codes
 from warren.model.errors import InvalidInput, Unsupported
 
@@ -37,74 +38,90 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser = common.add_command(commands, shared, "exec", "run a command in a task", execute)
     parser.add_argument("service", metavar="SERVICE|TASK")
     parser.add_argument("command", nargs=argparse.REMAINDER, metavar="-- COMMAND …")
+    add_options(parser, "10m, or 0s with a TTY or -d")
+    more = "run the command in this sidecar"
+    parser.add_argument("--container", default="", metavar="NAME", help=more)
+
+
+def add_options(parser: argparse.ArgumentParser, default_timeout: str) -> None:
+    """Adds the options that `run_in` reads."""
+    add_process_options(parser)
+    more = "run the command in the background, and discard its output"
+    parser.add_argument("-d", "--detach", action="store_true", help=more)
+    more = "do not forward stdin; useful in shell loops that read from it"
+    parser.add_argument("-n", "--no-stdin", action="store_true", help=more)
+    more = f"time limit for the command, or 0s for none (default: {default_timeout})"
+    parser.add_argument("--exec-timeout", type=common.duration, metavar="DURATION", help=more)
+
+
+def add_process_options(parser: argparse.ArgumentParser) -> None:
+    """Adds the options that `exec` shares with `compose run`."""
+    more = "set a variable, or pass on its local value (repeatable)"
     parser.add_argument(
-        "-n",
-        "--no-stdin",
-        action="store_true",
-        help="do not forward stdin; useful in shell loops that read from it",
+        "-e", "--env", action="append", default=[], metavar="KEY[=VALUE]", help=more
     )
-    parser.add_argument(
-        "-i", "--interactive", action="store_true", help="forward stdin (the default)"
-    )
-    parser.add_argument(
-        "-t",
-        "--tty",
-        action=argparse.BooleanOptionalAction,
-        help="allocate a TTY (default: if stdin, stdout and stderr are terminals)",
-    )
-    parser.add_argument(
-        "-u",
-        "--user",
-        default="",
-        metavar="USER[:GROUP]",
-        help="user to run the command as, by name or ID (default: the task's user)",
-    )
-    parser.add_argument(
-        "--container", default="", metavar="NAME", help="run the command in this sidecar"
-    )
-    parser.add_argument(
-        "--exec-timeout",
-        type=common.duration,
-        metavar="DURATION",
-        help="time limit for the command, or 0s for none (default: 10m, or 0s with a TTY)",
-    )
+    more = "user to run the command as, by name or ID (default: the service's user)"
+    parser.add_argument("-u", "--user", default="", metavar="USER[:GROUP]", help=more)
+    more = "working directory of the command"
+    parser.add_argument("-w", "--workdir", default="", metavar="DIRECTORY", help=more)
+    more = "forward stdin (the default)"
+    parser.add_argument("-i", "--interactive", action="store_true", help=more)
+    more = "allocate a TTY (default: if stdin, stdout and stderr are terminals)"
+    parser.add_argument("-t", "--tty", action="store_true", default=None, help=more)
+    more = "do not allocate a TTY"
+    parser.add_argument("-T", "--no-tty", "--no-TTY", dest="tty", action="store_false", help=more)
 
 
 def execute(options: Options) -> int:
     """Runs the command and returns its exit code."""
-    command = options.command[1:] if options.command[:1] == ["--"] else options.command
-    if not command:
+    if not command_of(options):
         raise InvalidInput("is required; usage: warren exec NAME -- COMMAND", path="command")
-    target = containers.qualified(options.service, options.container)
+    with common.client(options) as client:
+        return run_in(options, client, containers.qualified(options.service, options.container))
+
+
+def command_of(options: Options) -> list[str]:
+    """Returns the command without a leading `--`."""
+    words: list[str] = options.command
+    return words[1:] if words[:1] == ["--"] else words
+
+
+def run_in(options: Options, client: "Client", target: str) -> int:
+    """Runs the command in a task or service, and returns its exit code."""
+    command, env = command_of(options), variables.parse(options.env, "--env")
     has_input, terminal = streams(options)
     timeout = options.exec_timeout
     if timeout is None:
-        timeout = timedelta() if terminal else TIMEOUT
-    with common.client(options) as client:
-        try:
-            running = client.run(
-                target,
-                command,
-                has_input=has_input,
-                terminal=terminal,
-                timeout=timeout,
-                user=options.user,
-            )
-        except Unsupported as error:
-            if options.user:  # The fallback below would run the command as the task's user.
-                raise
-            cause = error.message.partition(";")[0]  # The advice is replaced below.
-            if has_input and _has_pending_input():
-                message = f"{cause}: it cannot forward stdin; upgrade it, or use -n"
-                raise Unsupported(message) from None
-            if terminal:
-                common.print_stderr(f"{cause}: running the command without stdin or a TTY")
-            return _exec_without_stdin(client, target, command, timeout or TIMEOUT)
-        return relay(running, has_input=has_input, has_terminal=bool(terminal))
+        timeout = timedelta() if terminal or options.detach else TIMEOUT
+    try:
+        running = client.run(
+            target,
+            command,
+            has_input=has_input,
+            terminal=terminal,
+            timeout=timeout,
+            user=options.user,
+            env=env,
+            working_dir=options.workdir,
+            detach=options.detach,
+        )
+    except Unsupported as error:
+        if options.user or env or options.workdir or options.detach:  # The fallback lacks these.
+            raise
+        cause = error.message.partition(";")[0]  # The advice is replaced below.
+        if has_input and _has_pending_input():
+            message = f"{cause}: it cannot forward stdin; upgrade it, or use -n"
+            raise Unsupported(message) from None
+        if terminal:
+            common.print_stderr(f"{cause}: running the command without stdin or a TTY")
+        return _exec_without_stdin(client, target, command, timeout or TIMEOUT)
+    return relay(running, has_input=has_input, has_terminal=bool(terminal))
 
 
 def streams(options: Options) -> tuple[bool, tuple[int, int] | None]:
     """Returns whether the command gets stdin, and the size of its TTY if it gets one."""
+    if options.detach:
+        return False, None
     has_input = not options.no_stdin and _can_read_stdin()
     return has_input, _terminal(options, has_input=has_input)
 

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from warren.cli import common, deploy, resources
-from warren.cli.commands import execute, logs, service_traffic
+from warren.cli.commands import execute, logs, service_stops, service_traffic
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import service_options, wait_options
 from warren.cli.output import listing
@@ -66,6 +66,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     wait_options.add_wait_options(parser)
 
     register_restart(commands, shared)
+    service_stops.register(commands, shared)
 
     wait_options.add_wait_options(group.add_rm(rm))
 
@@ -130,6 +131,8 @@ def _state(view: ServiceView) -> str:
     from warren.reports import job_results
 
     service, status = view.service, view.status
+    if service.stopped:
+        return "stopped"
     if service.spec.is_job:
         return truncate(job_results.last_failure(service)) or (
             "running" if service.live_runs else "idle"

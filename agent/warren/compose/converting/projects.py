@@ -47,6 +47,23 @@ _NEVER_RESET = ("name", "image", "registry_auth", "job", "keep_image_volumes")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Selection:
+    """The effects of the options of `up`, from `compose/selections.py`. It has cluster names."""
+
+    is_partial: bool = False
+    """True if the sections lack some objects of the project, so that nothing may be pruned."""
+    kept: frozenset[str] = frozenset()
+    """The services that keep the fields that their manifests omit."""
+    recreated: frozenset[str] = frozenset()
+    """The services whose tasks are replaced even without a change."""
+    allow_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The new `allow_from` of the services that must admit a selected one."""
+    orphans: tuple[str, ...] = ()
+    """The services to remove although the deployment is partial."""
+    stop_timeout: timedelta | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ConvertedProject:
     """The result of converting a project."""
 
@@ -66,6 +83,7 @@ class ConvertedProject:
     """The snapshots of local folders that neither this revision nor the previous one mounts."""
     wait_timeout: timedelta = healthchecks.WAIT_TIMEOUT
     """A timeout that is long enough for the service with the slowest health check."""
+    selection: Selection = field(default_factory=Selection)
     with_images: "Callable[[ImageLookup], ConvertedProject] | None" = field(
         default=None, compare=False, repr=False
     )
@@ -102,7 +120,9 @@ class ConvertedProject:
         """Returns the sections with null for each omitted field of a service, or of an object in
         the top-level `x-warren`, which resets it.
         """
-        found = {**self.sections, "services": list(map(_with_defaults, self.sections["services"]))}
+        kept = self.selection.kept
+        reset = [e if e["name"] in kept else _with_defaults(e) for e in self.sections["services"]]
+        found = {**self.sections, "services": reset}
         for section in found.keys() & sections.KINDS:
             found[section] = [sections.with_defaults(section, each) for each in found[section]]
         return found

@@ -42,6 +42,7 @@ def project(
         directory=str(load_context.directory),
         written=load_context.written,
         extension=_extension(model),
+        disabled=tuple(disabled),
         file_variables=finalizer.file_variables,
         notes=(*_unset(load_context), *finalizer.notes),
         locations=model.locations.for_sections(sections),

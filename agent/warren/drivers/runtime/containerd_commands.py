@@ -231,12 +231,15 @@ class ContainerdCommand:
                 user = await asyncio.to_thread(accounts.user, files.root, self._order.user)
             process = _as_user(process, user)
         process["args"] = list(self._order.command) or deferred_commands.command_in(spec)
+        process["cwd"] = self._order.working_dir or process["cwd"]
+        by_name = {e.partition("=")[0]: e for e in (*process.get("env", ()), *self._order.env)}
+        process["env"] = list(by_name.values())
         process["terminal"] = self._order.terminal is not None
         if self._order.terminal is not None:  # The command may start before a later resize arrives.
             columns, rows = self._order.terminal
             process["consoleSize"] = {"width": columns, "height": rows}
-        if self._order.terminal and not any(v.startswith("TERM=") for v in process.get("env", ())):
-            process["env"] = [*process.get("env", ()), "TERM=xterm"]
+        if self._order.terminal and "TERM" not in by_name:
+            process["env"].append("TERM=xterm")
         return AnyMessage(type_url=_PROCESS, value=json.dumps(process).encode())
 
     async def _wait_exit(self) -> int:

@@ -198,6 +198,10 @@ class CommandRequest:
     """The columns and rows of its terminal, if any. A terminal merges stdout and stderr."""
     user: str = ""
     """The `USER` or `USER:GROUP`, by name or number. If empty, the container's user applies."""
+    env: tuple[str, ...] = ()
+    """`NAME=VALUE` for each variable to add or override."""
+    working_dir: str = ""
+    """An absolute path. If empty, the container's working directory applies."""
 
 
 class RunningCommand(Protocol):

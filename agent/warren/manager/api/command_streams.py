@@ -70,6 +70,7 @@ class StreamRelays:
         start = await _read_start(requests)
         if not (start.command or start.HasField("copy") or start.HasField("upload")):
             raise InvalidInput("must not be empty", path="command")
+        _check_options(start)
         if DEPLOYER in caller.roles and not start.HasField("upload"):
             await self._require_fill(start.copy, caller)
         if start.HasField("upload"):
@@ -128,7 +129,7 @@ class StreamRelays:
                         await store.changes.wait_newer(count)
                 except TimeoutError:
                     late = f"{name} has not started after {format_duration(limit)}"
-                    raise WaitFailed(f"{late}: {waiting}") from None
+                    raise WaitFailed(f"{late}: {waiting}".removesuffix(": ")) from None
                 count = store.changes.count
                 found = one_offs.task_to_attach(store.state, name, caller.name)
             start = warren_pb2.ExecStart(
@@ -262,6 +263,9 @@ class StreamRelays:
             raise Unsupported(f"{old}, which cannot copy files; upgrade it")
         if start.user and not session.copies_files:
             raise Unsupported(f"{old}, which cannot run a command as another user; upgrade it")
+        has_options = start.env or start.working_dir or start.detach
+        if has_options and Feature.EXEC_OPTIONS.value not in session.description.features:
+            raise Unsupported(f"{old}, which lacks {Feature.EXEC_OPTIONS.value}; upgrade it")
         if not session.takes_streams:
             raise Unsupported(old)
         return session
@@ -343,6 +347,15 @@ async def _read_start(requests: AsyncIterator[bytes]) -> warren_pb2.ExecStart:
     if first.WhichOneof("input") != "start":
         raise InvalidInput("an exec stream must begin with a start message")
     return first.start
+
+
+def _check_options(start: warren_pb2.ExecStart) -> None:
+    if not all(each.find("=") > 0 for each in start.env):
+        raise InvalidInput("must be NAME=VALUE", path="env")
+    if start.working_dir and not start.working_dir.startswith("/"):
+        raise InvalidInput(f"{start.working_dir!r} is not an absolute path", path="workdir")
+    if start.detach and (start.input or start.HasField("terminal") or not start.command):
+        raise InvalidInput("needs a command without input or a terminal", path="detach")
 
 
 def _log_copy(caller: ApiCaller, order: warren_pb2.CopyOrder, position: str) -> None:

@@ -2,7 +2,7 @@
 
 Each command has its own stream to the leader on a separate connection, so it cannot block the
 session and can outlive it. Input is flow-controlled, so that a signal never waits behind unread
-input. A command is terminated when its stream closes.
+input. A command is terminated when its stream closes, unless it is detached.
 """
 
 import asyncio
@@ -127,6 +127,8 @@ class ExecStreamServer:
             input=start.input,
             terminal=(size.columns, size.rows) if start.HasField("terminal") else None,
             user=start.user,
+            env=tuple(start.env),
+            working_dir=start.working_dir,
         )
         return self._commands.run(self._find(start.task), order)
 
@@ -164,6 +166,7 @@ class _Stream:
         self._may_compress = False
         self._reports_end = False
         """True if the end of stdout is sent, because the input may continue after it."""
+        self._finished = False
 
     async def serve(self, begin: _StartCommand) -> None:
         """Serves the stream from its first message to its last."""
@@ -184,9 +187,14 @@ class _Stream:
             message = failures.message_of(error)
             failure = warren_pb2.ExecFailure(error=type(error).__name__, message=message)
             last = warren_pb2.ExecOutput(failure=failure)
-        await self._send(last)
-        await self._call.done_writing()
-        await self._call.code()
+        await self._finish(last)
+
+    async def _finish(self, last: warren_pb2.ExecOutput) -> None:
+        if not self._finished:
+            self._finished = True
+            await self._send(last)
+            await self._call.done_writing()
+            await self._call.code()
 
     async def _run(self, start: warren_pb2.ExecStart, begin: _StartCommand) -> int:
         timeout = start.timeout.ToTimedelta()
@@ -199,6 +207,8 @@ class _Stream:
             ):
                 task_id = containers.split(start.task)[0]
                 await self._send(warren_pb2.ExecOutput(started=task_id, accepts_compressed=True))
+                if start.detach:
+                    return await self._detach(command)
                 if start.input:
                     await self._grant_window(WINDOW)
                 return await self._relay(command)
@@ -206,6 +216,22 @@ class _Stream:
             program = start.command[0] if start.command else "the copy"
             message = f"{program} did not finish within {format_duration(timeout)}"
             raise DeadlineExceeded(message) from None
+
+    async def _detach(self, command: RunningCommand) -> int:
+        """Ends the stream, and discards the output, because a full pipe would block the command."""
+
+        async def discard(*, stderr: bool) -> None:
+            while await command.read(stderr=stderr):
+                pass
+
+        with suppress(*_STREAM_ERRORS):  # The client leaves as soon as it has the exit code.
+            await self._finish(warren_pb2.ExecOutput(exit_code=0))
+        readers = [asyncio.create_task(discard(stderr=each)) for each in (False, True)]
+        try:
+            return await command.wait()
+        finally:
+            for reader in readers:
+                reader.cancel()
 
     async def _relay(self, command: RunningCommand) -> int:
         """Relays I/O until the command has exited and all of its output is sent.

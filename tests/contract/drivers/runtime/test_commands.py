@@ -246,6 +246,18 @@ async def output_of(commands: Commands, instance: Instance, script: str, user: s
         return (await read_all(command)).decode()
 
 
+async def test_a_command_gets_its_variables_and_directory(
+    commands: Commands, instance: Instance
+) -> None:
+    script = "echo $PWD $NEW; env | grep ^HOME="
+    order = CommandRequest(
+        command=("sh", "-c", script), env=("NEW=a=b", "HOME=/new"), working_dir="/dev"
+    )
+
+    async with commands.run(instance, order) as command:
+        assert await read_all(command) == b"/dev a=b\nHOME=/new\n"
+
+
 async def test_a_command_runs_as_the_requested_user(commands: Commands, instance: Instance) -> None:
     assert await output_of(commands, instance, "id -u; id -G", "4321:50") == "4321\n50\n"
     with pytest.raises(InvalidInput, match="user stranger not found in /etc/passwd"):

@@ -83,7 +83,6 @@ WITHOUT_EFFECT = (
     "build --progress= --parallel --force-rm",
     "config --dry-run",
     "convert --dry-run",
-    "exec -i --interactive -t --tty",
     "logs --dry-run",
     "ls --dry-run",
     "ps --dry-run --orphans",

@@ -1,7 +1,6 @@
 """`warren compose run`: runs a command in a new container of a service, as a one-off job."""
 
 import argparse
-import os
 import secrets
 import shlex
 import signal
@@ -15,7 +14,7 @@ from warren.cli import common
 from warren.cli.commands import execute
 from warren.cli.commands.compose import conversion, pull, selection
 from warren.cli.common import Options, Subparsers
-from warren.cli.options import build_options
+from warren.cli.options import build_options, variables
 from warren.cli.output.progress import ProgressLine
 from warren.model.errors import InvalidInput, WarrenError
 
@@ -40,23 +39,10 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("--rm", action="store_true", help=more)
     more = "name of the job after the application's (default: SERVICE-run-RANDOM)"
     parser.add_argument("--name", default="", metavar="NAME", help=more)
-    more = "set a variable, or pass on its local value (repeatable)"
-    parser.add_argument(
-        "-e", "--env", action="append", default=[], metavar="KEY[=VALUE]", help=more
-    )
-    more = "user to run the command as"
-    parser.add_argument("-u", "--user", default="", metavar="USER[:GROUP]", help=more)
-    more = "working directory of the command"
-    parser.add_argument("-w", "--workdir", default="", metavar="DIRECTORY", help=more)
+    execute.add_process_options(parser)
     parser.add_argument("--entrypoint", metavar="COMMAND", help="replace the entrypoint")
     more = "do not start the services that it depends on"
     parser.add_argument("--no-deps", action="store_true", help=more)
-    more = "forward stdin (the default)"
-    parser.add_argument("-i", "--interactive", action="store_true", help=more)
-    more = "allocate a TTY (default: if stdin, stdout and stderr are terminals)"
-    parser.add_argument("-t", "--tty", action="store_true", default=None, help=more)
-    more = "do not allocate a TTY"
-    parser.add_argument("-T", "--no-tty", "--no-TTY", dest="tty", action="store_false", help=more)
     more = "how long to wait for each dependency, and for the container to start (default: as up)"
     parser.add_argument("--wait-timeout", type=common.duration, metavar="DURATION", help=more)
     conversion.add_socket_option(parser)
@@ -71,7 +57,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
 def run(options: Options) -> int:
     """Runs the command and returns its exit code, or starts it in the background."""
     request = _request(options)
-    has_input, terminal = (False, None) if options.detach else execute.streams(options)
+    has_input, terminal = execute.streams(options)
     project = selection.project(options, [request.key])
     with common.client(options) as client:
         job = _prepare(options, client, project, request)
@@ -88,7 +74,7 @@ def run(options: Options) -> int:
                     has_input=has_input,
                     terminal=terminal,
                     timeout=options.wait_timeout,
-                    on_wait=progress.report_line,
+                    on_wait=progress.report_step,
                 )
             return execute.relay(running, has_input=has_input, has_terminal=bool(terminal))
 
@@ -96,24 +82,19 @@ def run(options: Options) -> int:
 def _request(options: Options) -> "RunRequest":
     from warren.compose.one_offs import RunRequest
 
-    command = options.command[1:] if options.command[:1] == ["--"] else options.command
+    command = execute.command_of(options)
     try:
         entrypoint = None if options.entrypoint is None else tuple(shlex.split(options.entrypoint))
     except ValueError as error:
         raise InvalidInput(str(error).lower(), path="entrypoint") from None
     if entrypoint == () and not command:
         raise InvalidInput("is required with an empty --entrypoint", path="command")
-    pairs = (text.partition("=") for text in options.env)
     return RunRequest(
         key=options.service,
         name=options.name or f"{options.service}-run-{secrets.token_hex(3)}",
         command=tuple(command),
         entrypoint=entrypoint,
-        env={
-            k: value if is_set else os.environ[k]
-            for k, is_set, value in pairs
-            if is_set or k in os.environ
-        },
+        env=variables.parse(options.env, "--env"),
         user=options.user,
         working_dir=options.workdir,
         attached=not options.detach,

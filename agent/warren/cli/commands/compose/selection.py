@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from warren.cli.common import Options
+from warren.cli.parser import Parser
 from warren.model.errors import NotFound, WarrenError
 
 if TYPE_CHECKING:
@@ -37,10 +38,11 @@ def add_project_options(noun: argparse.ArgumentParser) -> None:
     noun.add_argument("--env-file", action="append", default=[], metavar="FILE", help=more)
 
 
-def add_services_argument(parser: argparse.ArgumentParser, verb: str) -> None:
+def add_services_argument(parser: Parser, verb: str) -> None:
     """Adds the optional list of services, as `options.compose_service`."""
     more = f"services to {verb} (default: all)"
     parser.add_argument("compose_service", nargs="*", metavar="SERVICE", help=more)
+    parser.names = "compose_service"
 
 
 def add_index_option(parser: argparse.ArgumentParser, default: str) -> None:
@@ -105,14 +107,14 @@ def deployed(options: Options, client: "Client", keys: Sequence[str]) -> Sequenc
     return members.select(stack(options, client), keys)
 
 
-def short_name_advice(command: str, options: Options) -> str:
+def short_name_advice(line: Sequence[str], options: Options) -> str:
     """Returns what to type if another command was given a service of this directory's project."""
     from warren.compose import reading
     from warren.compose.converting import names
 
     given = [getattr(options, name, "") for name in ("service", "source", "destination")]
     words = [word for each in given for word in (each if isinstance(each, list) else [each])]
-    if command == "compose" or not any(words):
+    if "compose_file" in options or not any(words):
         return ""
     keys = [str(word).partition(":")[0].partition("=")[0] for word in words]
     try:
@@ -122,7 +124,7 @@ def short_name_advice(command: str, options: Options) -> str:
     key = next((each for each in keys if each in found.services), "")
     if not key:
         return ""
-    if command in ("exec", "logs", "restart", "ps", "cp"):
+    if command := next((w for w in line if w in ("exec", "logs", "restart", "ps", "cp")), ""):
         key_argument = f"{key}:PATH" if command == "cp" else key
         return f"; for the Compose file here, use warren compose {command} {key_argument}"
     return f"; the service {key} of the Compose file here is {names.project_scoped(found, key)}"

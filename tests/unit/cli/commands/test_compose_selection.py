@@ -1,0 +1,197 @@
+"""Tests the options that select what `warren compose up` deploys, and its report of the URLs."""
+
+import json
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+
+from tests.harness.in_memory.manager import InMemoryManager
+from tests.unit.cli.command import Run
+from tests.unit.cli.commands.test_compose_stops import (
+    deploy,
+    directory,
+    is_converged,
+    live,
+    stopped,
+    write,
+)
+
+__all__ = ["directory"]
+
+
+def up(warren: Run, manager: InMemoryManager, *words: str) -> str:
+    ran = warren("compose", "up", "-d", *words)
+    assert ran.code == 0, ran.err
+    manager.wait_until(is_converged)
+    return ran.out + ran.err
+
+
+def images(manager: InMemoryManager) -> dict[str, str]:
+    services = (each for each in manager.state.services.values() if not each.removing)
+    return {each.spec.name.removeprefix("shop-"): each.spec.image for each in services}
+
+
+@pytest.mark.parametrize(
+    ("words", "expected", "volumes"),
+    [
+        (["web"], ["db", "web"], ["shop-data"]),
+        (["web", "--no-deps"], ["web"], []),
+        (["cache", "--no-deps", "db"], ["cache", "db"], ["shop-data"]),
+        (["debug"], ["debug"], []),
+        (["metrics"], ["cache"], []),
+    ],
+)
+def test_only_the_named_services_and_what_they_need_are_created(
+    warren: Run, manager: InMemoryManager, words: list[str], expected: list[str], volumes: list[str]
+) -> None:
+    debug = {"image": "a:1", "profiles": ["tools"]}
+    sidecar = {"image": "a:1", "network_mode": "service:cache", "restart": "always"}
+    write(cache={"image": "a:1"}, debug=debug, other=debug, metrics=sidecar)
+
+    up(warren, manager, *words)
+
+    assert (sorted(images(manager)), list(manager.state.volumes)) == (expected, volumes)
+    assert "does not exist" not in warren("compose", "ps").err
+
+
+def test_other_services_are_neither_changed_nor_started_nor_pruned(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    deploy(warren, manager, old={"image": "a:1"}, cache={"image": "a:1"})
+    warren("compose", "stop", "cache")
+    before = live(manager.state, "db")
+    write(web={"image": "web:2"}, db={"image": "db:2"}, cache={"image": "a:2"})
+
+    up(warren, manager, "web")
+
+    assert images(manager) == {"web": "web:2", "db": "db:1", "old": "a:1", "cache": "a:1"}
+    assert (live(manager.state, "db"), stopped(manager)) == (before, ["shop-cache"])
+
+
+def test_remove_orphans_spares_the_services_of_other_profiles(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    debug = {"image": "a:1", "profiles": ["tools"]}
+    deploy(warren, manager, old={"image": "a:1"}, debug=debug)
+    up(warren, manager, "debug")
+    write(debug=debug)
+
+    planned = warren("compose", "up", "--dry-run", "--remove-orphans", "web", "-o", "json")
+    before = sorted(images(manager))
+    up(warren, manager, "--remove-orphans", "web")
+
+    assert [e["removed"] for e in json.loads(planned.out) if "removed" in e] == ["service shop-old"]
+    assert (before, sorted(images(manager))) == (
+        ["db", "debug", "old", "web"],
+        ["db", "debug", "web"],
+    )
+    assert "shop-debug" in manager.state.services["shop-db"].spec.allow_from
+
+
+def test_a_changed_file_that_another_service_mounts_is_refused(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    Path("app.conf").write_text("1")
+    mounting = {"image": "a:1", "volumes": ["./app.conf:/etc/app.conf"]}
+    deploy(warren, manager, one=mounting, two=mounting)
+    Path("app.conf").write_text("2")
+    before = manager.state.configs
+
+    results = [warren("compose", "up", *words) for words in (["one"], ["--no-recreate", "db"])]
+
+    assert [each.code for each in results] == [1, 0]
+    assert "would also replace the tasks of shop-two: deploy these" in results[0].err
+    assert manager.state.configs == before
+
+
+def test_up_starts_a_stopped_service_with_its_new_revision_only(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    deploy(warren, manager)
+    warren("compose", "stop")
+    known = set(manager.state.tasks)
+    write(db={"image": "db:2"})
+
+    planned = warren("compose", "up", "--dry-run")
+    during = stopped(manager)
+    printed = up(warren, manager)
+
+    assert (planned.out.count("stopped -> running"), during) == (2, ["shop-db", "shop-web"])
+    new = [task.template.image for key, task in manager.state.tasks.items() if key not in known]
+    assert sorted(new) == ["db:2", "web:1", "web:1"]
+    assert "is stopped" not in printed + planned.err
+
+
+@pytest.mark.parametrize(
+    ("words", "kept"),
+    [([], []), (["web"], ["db"]), (["web", "--always-recreate-deps"], [])],
+)
+def test_force_recreate_replaces_the_tasks_of_the_named_services(
+    warren: Run, manager: InMemoryManager, words: list[str], kept: list[str]
+) -> None:
+    fast = {"x-warren": {"drain_delay": "0s"}}
+    deploy(warren, manager, web={"image": "web:1", "depends_on": ["db"], **fast})
+    before = manager.state
+
+    warren("compose", "up", "--dry-run", "--force-recreate", "-t", "3", *words)
+    unchanged = manager.state.tasks == before.tasks
+    up(warren, manager, "--force-recreate", "-t", "3", *words)
+
+    assert unchanged
+    assert [n for n in ("db", "web") if live(manager.state, n) == live(before, n)] == kept
+    (old,) = live(before, "web")
+    assert manager.state.tasks[old].template.stop_grace_period == timedelta(seconds=3)
+
+
+def test_no_recreate_creates_and_scales_but_changes_nothing(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    deploy(warren, manager, old={"image": "a:1"})
+    before = live(manager.state)
+    write(web={"image": "web:2"}, new={"image": "a:1"})
+
+    printed = up(warren, manager, "--no-recreate", "--scale", "web=3")
+
+    assert images(manager) == {"web": "web:1", "db": "db:1", "old": "a:1", "new": "a:1"}
+    assert (len(live(manager.state, "web")), live(manager.state) >= before) == (3, True)
+    assert "shop-new" in manager.state.services["shop-db"].spec.allow_from
+    assert "no longer declared" not in printed
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("nope", "no such service: nope"),
+        ("--scale nope=2", "no such service: nope"),
+        ("--scale web=x", "--scale: 'x' is not a number of replicas"),
+        ("--scale agent=2", "scale: agent is a job or a global service"),
+        ("--no-recreate --force-recreate", "--no-recreate and --force-recreate are incompatible"),
+        ("--no-build --build", "--no-build and --build are incompatible"),
+        ("--no-build", "has not been built: run warren compose build"),
+    ],
+)
+def test_wrong_choices_change_nothing(
+    warren: Run, manager: InMemoryManager, words: str, message: str
+) -> None:
+    write(agent={"image": "a:1", "deploy": {"mode": "global"}}, app={"build": "."})
+
+    ran = warren("compose", "up", *words.split())
+
+    assert (ran.code, images(manager)) == (1, {})
+    assert message in ran.err
+
+
+def test_up_ends_with_the_urls(warren: Run, manager: InMemoryManager) -> None:
+    routes = [{"host": "shop.example"}, {"host": "old.example", "path": "/a", "tls": "off"}]
+    write(web={"image": "web:1", "ports": ["8080:80", "53:53/udp"], "x-warren": {"routes": routes}})
+
+    text = warren("compose", "up", "-d").out.splitlines()[-4:]
+    data = json.loads(warren("compose", "up", "-d", "-o", "json").out)
+
+    found = {each["name"]: [url["url"] for url in each["urls"]] for each in data}
+    ports = ["http://192.0.2.1:8080", "udp://192.0.2.1:53"]
+    urls = ["http://old.example/a", "https://shop.example", *ports]
+    assert found == {"shop-db": [], "shop-web": urls}
+    assert [line.split(" (")[0] for line in text] == [f"shop-web is at {url}" for url in urls]
+    assert "(certificate " in text[1]
