@@ -1,11 +1,8 @@
 """A Docker Swarm on two hosts of a local fleet: the manager m1 and the worker w1."""
 
-import json
-import shutil
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-from tests.harness import debs
+from tests.harness import docker_hosts
 from tests.harness.cluster import Cluster
 from tests.harness.commands import run
 
@@ -18,9 +15,8 @@ CHECKED_IMAGE = f"{FLEET.registry}/checked:1"
 def create() -> None:
     """Makes a Swarm without services of the bare hosts."""
     run("examples/hello/build.sh", FLEET.registry, "1")
-    packages = [debs.fetched("docker.io"), debs.fetched("docker-cli")]
     with ThreadPoolExecutor() as pool:
-        list(pool.map(lambda host: _install_docker(host, packages), FLEET.hosts))
+        list(pool.map(lambda host: docker_hosts.install(FLEET, host), FLEET.hosts))
     docker(f"swarm init --advertise-addr {FLEET.address('m1')}")
     token = docker("swarm join-token -q worker")
     FLEET.ssh("w1", f"docker swarm join --token {token} {FLEET.address('m1')}:2377")
@@ -32,13 +28,3 @@ def create() -> None:
 def docker(arguments: str) -> str:
     """Runs the Docker CLI on the manager, and returns its output."""
     return FLEET.ssh("m1", f"docker {arguments}")
-
-
-def _install_docker(host: str, packages: list[Path]) -> None:
-    root = FLEET.root(host)
-    for directory in packages:
-        shutil.copytree(directory, root / "opt/docker", dirs_exist_ok=True)
-    (root / "etc/docker").mkdir(exist_ok=True)
-    settings = {"insecure-registries": [FLEET.registry]}
-    (root / "etc/docker/daemon.json").write_text(json.dumps(settings))
-    FLEET.ssh(host, "DEBIAN_FRONTEND=noninteractive dpkg --install /opt/docker/*.deb")
