@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from warren.images import contexts
+from warren.images import contexts, dockerfiles
 from warren.images.contents import LocalImage
 from warren.images.contexts import Sources
 from warren.images.sources import export
@@ -80,6 +80,8 @@ def _command(tool: Tool, job: BuildJob, directory: Path) -> Iterator[str]:
     dockerfile.write_bytes(sources.dockerfile)
     ignore_file.write_text(str(sources.ignored), encoding="utf-8")
     if tool.name != "docker":
+        text = dockerfiles.with_cache_keys(sources.dockerfile.decode("latin-1"), spec.args)
+        dockerfile.write_bytes(text.encode("latin-1"))  # This encoding keeps every byte.
         # The OCI format would ignore SHELL. The export converts the image.
         yield from (
             "build",

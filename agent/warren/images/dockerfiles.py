@@ -4,6 +4,7 @@ A file that no instruction reads cannot change the image, so editing it must not
 This is no complete parser: whenever it is in doubt, it answers that the whole context is used.
 """
 
+import hashlib
 import json
 import posixpath
 import re
@@ -17,6 +18,12 @@ _INDIRECT = re.compile(
 )
 """Finds signs that instructions come from a base image, or have another syntax."""
 _VARIABLE = re.compile(r"\$(?:(\w+)|\{(\w+)[^}]*\})")
+_OTHER_LINES = re.compile(r"""<<-?["']?[a-z]|#\s*escape\s*=""", re.IGNORECASE)
+"""Finds a here-document or another continuation character, with which lines are no instructions."""
+_INSTRUCTION = re.compile(
+    r"^[ \t]*[^#\s](?:.*\\[ \t\r]*\n(?:[ \t\r]*(?:#.*)?\n)*)*.*", re.MULTILINE
+)
+"""Matches an instruction with its continuation lines."""
 _MOUNTS_WITHOUT_FILES = ("cache", "secret", "ssh", "tmpfs")
 
 
@@ -51,10 +58,39 @@ def used_images(dockerfile: str, arguments: Mapping[str, str]) -> frozenset[str]
                 values.setdefault(name, default.strip("\"'"))
         names = words[:1] if verb == "FROM" else re.findall(r"\bfrom=([^\s,]+)", " ".join(flags))
         for name in names:
-            image = _VARIABLE.sub(lambda each: values.get(each[1] or each[2], ""), name)
+            image = _expanded(name, values)
             found += [] if image.lower() in stages else [image]
         stages.update(each.lower() for each in words[2:3] if verb == "FROM")
     return frozenset(found)
+
+
+def with_cache_keys(dockerfile: str, arguments: Mapping[str, str]) -> str:
+    """Precedes each `ARG` of a stage with one that is named after the hash of its values.
+
+    The cache of buildah and Podman ignores a changed value outside of `RUN`, so that `ENV A=$A`
+    would keep the old one. It does compare the names of the arguments.
+    """
+    if _OTHER_LINES.search(dockerfile):
+        return dockerfile
+    values, is_in_stage = dict(arguments), False
+
+    def marked(instruction: re.Match[str]) -> str:
+        nonlocal is_in_stage
+        verb, _, rest = next(_instructions(instruction[0]), ("", [], ""))
+        is_in_stage |= verb == "FROM"
+        if verb != "ARG":
+            return instruction[0]
+        declared = [each.partition("=") for each in rest.split()]
+        for name, _, default in declared:
+            values.setdefault(name, _expanded(default, values))
+        key = hashlib.sha256(repr([values[name] for name, _, _ in declared]).encode()).hexdigest()
+        return f"ARG warren_cache_{key[:16]}=1\n" * is_in_stage + instruction[0]
+
+    return _INSTRUCTION.sub(marked, dockerfile)
+
+
+def _expanded(text: str, values: Mapping[str, str]) -> str:
+    return _VARIABLE.sub(lambda each: values.get(each[1] or each[2], ""), text)
 
 
 def _instructions(dockerfile: str) -> Iterator[tuple[str, list[str], str]]:

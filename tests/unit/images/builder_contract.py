@@ -82,6 +82,19 @@ class BuilderContract:
         assert labels_of(image)["text"] == labels["text"]
         assert (image.architectures, image.user, image.volumes) == (("amd64",), "7", ("/data",))
 
+    def test_a_changed_argument_is_not_taken_from_the_cache(
+        self, tool: Tool, tmp_path: Path
+    ) -> None:
+        dockerfile = "ARG A={}\nARG B=$A\nFROM scratch\nCOPY a /\narg B\nLABEL b=$B\nUSER $B\n"
+        directory = write_files(tmp_path / "app", {"a": ""})
+
+        images = [
+            build(tool, directory, dockerfile_inline=dockerfile.format(default), args=args)
+            for default, args in ((1, {}), (2, {}), (2, {"B": "3"}), (2, {"A": "4"}), (1, {}))
+        ]
+
+        assert [(labels_of(e)["b"], e.user) for e in images] == [(n, n) for n in "12341"]
+
     def test_an_unchanged_layer_keeps_its_digest(self, tool: Tool, tmp_path: Path) -> None:
         files = {"a": "1", "b": "1", "Dockerfile": "FROM scratch\nCOPY a /\nCOPY b /\n"}
         directory = write_files(tmp_path / "app", files)
