@@ -174,13 +174,18 @@ def is_server(state: ClusterState, service: Service) -> bool:
     """Returns whether the service is down, and not finished, once its tasks have exited with 0.
 
     That holds if it has ports, which every route needs, unless a service waits for its completion.
+    Every Compose service has `open_ports`, so in a stack, these count only if it has dependents.
     """
-    return service.spec.receives and not any(
-        each.service == service.spec.name
-        and each.condition is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY
+    if not service.spec.receives:
+        return False
+    conditions = {
+        each.condition
         for other in state.services.values()
         for each in other.spec.depends_on
-    )
+        if each.service == service.spec.name
+    }
+    is_needed = bool(service.spec.ports or conditions) or not service.spec.stack
+    return is_needed and DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY not in conditions
 
 
 def has_ended_permanently(task: Task) -> bool:

@@ -105,7 +105,7 @@ def test_up_reports_a_new_secret_that_was_rolled_out_before_the_turn_of_its_serv
     def finish_rollout(*_: object) -> None:
         manager.wait_until(lambda state: state.services["shop-web"].live_rollout is None)
 
-    monkeypatch.setattr(deploy, "_wait_for_condition", finish_rollout)
+    monkeypatch.setattr(deploy, "wait_for_condition", finish_rollout)
 
     assert "shop-web: changed, revision 2" in warren("compose", "up").out
 
@@ -188,3 +188,24 @@ def test_an_update_of_a_server_that_exits_cleanly_is_rolled_back(
 
     assert (ran.code, running(manager, "web")) == (1, before)
     assert "rolled back to revision 1" in ran.err
+
+
+def test_a_one_off_service_that_nothing_waits_for_is_not_down(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    first = up(warren, "buckets: {image: 'ends:1'}")
+    changed = up(warren, "buckets: {image: 'ends:1', environment: {A: b}}")
+
+    assert (first.code, changed.code) == (0, 0), first.err + changed.err
+    assert manager.state.services["shop-buckets"].spec.env == {"A": "b"}
+
+
+def test_a_service_without_ports_is_down_if_another_depends_on_it(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    up(warren, "cache: {image: 'cache:1'}", "web: {image: 'web:1', depends_on: [cache]}")
+
+    exit_cleanly(manager, "shop-cache.1")
+
+    assert "shop-cache.1 on" in warren("ls").out
+    assert "has exited with code 0" in warren("ls", "-o", "json").out
