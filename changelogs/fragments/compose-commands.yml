@@ -14,5 +14,7 @@ minor_changes:
     warren_compose - add the states ``stopped``, ``started`` and ``restarted``, and the options ``services``,
     ``dependencies`` and ``recreate``.
 bugfixes:
+  - "``warren compose up`` no longer removes a running service because its profile is not enabled."
+  - With buildah and Podman, a changed build argument now also changes ``ENV``, ``LABEL`` and other cached instructions.
   - Adding ``:ro`` to a local directory in a Compose file deploys its files without a ``down``. Its volume is kept.
   - No registry is asked about an image that was imported with its digest.

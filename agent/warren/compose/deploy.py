@@ -242,6 +242,13 @@ def _apply_waves(
     return _with_volumes(replace(_merge_results(applied, names, plans), pruned=pruned), created)
 
 
+def wait_timeout(converted: ConvertedProject, planned: DeclarationApplied) -> timedelta:
+    """Returns a timeout within which an update that never gets healthy is also rolled back."""
+    policies = (each.after.policy for each in planned.services if each.rollout)
+    deadline = max((each.progress_deadline for each in policies), default=timedelta())
+    return deadline + converted.wait_timeout
+
+
 def with_starts(
     client: Client, converted: ConvertedProject, planned: DeclarationApplied
 ) -> DeclarationApplied:

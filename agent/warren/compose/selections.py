@@ -46,6 +46,8 @@ class Choices:
     scale: Mapping[str, int] = field(default_factory=dict)
     """The replica counts that `scaled` has put into the project."""
     stop_timeout: timedelta | None = None
+    keep_disabled: bool = False
+    """True to keep the deployed services whose profiles are not enabled, as Docker does."""
 
     @property
     def is_partial(self) -> bool:
@@ -76,7 +78,8 @@ def select(
         if not modes.has_replicas(manifest) or manifest.get("replicas", 1) != count:
             message = f"{key} is a job or a global service, or x-warren sets its replicas"
             raise InvalidInput(message, path="scale")
-    views = client.list_services(summary=True) if choices.is_partial else ()
+    may_spare = choices.keep_disabled and project.disabled
+    views = client.list_services(summary=True) if choices.is_partial or may_spare else ()
     return _selected(converted, project, choices, views)
 
 
@@ -95,11 +98,30 @@ def _selected(
     result = replace(converted, selection=selection)
     if choices.is_partial:
         result = _partial(result, project, chosen, choices, views)
+    elif spared := _deployed_disabled(converted, project, views):
+        text = (
+            f"kept {', '.join(spared)}, whose profiles are not enabled. Until they are enabled or "
+            "removed, up removes no objects other than services"
+        )
+        result = replace(result, notes=(*result.notes, Note(path="profiles", text=text)))
+        result = _partial(result, project, chosen, replace(choices, remove_orphans=True), views)
     if (again := converted.with_images) is None:
         return result
     return replace(
         result, with_images=lambda found: _selected(again(found), project, choices, views)
     )
+
+
+def _deployed_disabled(
+    converted: ConvertedProject, project: Project, views: Sequence[ServiceView]
+) -> list[str]:
+    disabled = {names.project_scoped(project, key) for key in project.disabled}
+    return sorted(disabled & _deployed(converted, views).keys())
+
+
+def _deployed(converted: ConvertedProject, views: Sequence[ServiceView]) -> dict[str, ServiceSpec]:
+    own = (e for e in views if owner_of(e) == converted.name and not e.service.removing)
+    return {view.service.spec.name: view.service.spec for view in own}
 
 
 def _manifest_of(converted: ConvertedProject, key: str) -> Manifest:
@@ -127,10 +149,9 @@ def _partial(
     choices: Choices,
     views: Sequence[ServiceView],
 ) -> ConvertedProject:
-    own = [e for e in views if owner_of(e) == converted.name and not e.service.removing]
-    deployed = {view.service.spec.name: view.service.spec for view in own}
+    deployed = _deployed(converted, views)
     manifests = {each["name"]: each for each in converted.sections["services"]}
-    disabled = {names.project_scoped(project, key) for key in project.disabled}
+    disabled = set(_deployed_disabled(converted, project, views))
     absent = manifests.keys() - {view.service.spec.name for view in views} - set(chosen)
     kept = deployed.keys() & chosen if choices.recreate is Recreate.NEVER else set()
     services = [

@@ -6,10 +6,12 @@ from pathlib import Path
 
 import pytest
 import yaml
+from warren.client import rollouts
 from warren.compose import images
 from warren.manager.workers import image_inspector
 from warren.model.image_settings import ImageSettings
 from warren.model.images import ImageFindings
+from warren.model.rollouts import UpdatePolicy
 
 from tests.unit.images.image_kit import use_builder, write_files
 
@@ -255,3 +257,20 @@ def test_a_built_image_keeps_its_check_and_its_port(manager, up, tmp_path, monke
     assert (spec(manager).health.exec.command, spec(manager).health.retries) == (("/a",), 4)
     assert [port.target for port in spec(manager).ports] == [8000]
     assert "no changes" in up("--dry-run", **keys).out
+
+
+def test_up_waits_long_enough_to_report_the_rollback_of_an_unhealthy_version(
+    monkeypatch, publish, up
+):
+    publish(ONE, CHECKED)
+    up()
+    timeouts = []
+
+    def wait(client, applied, *, timeout, **_):
+        timeouts.append(timeout)
+        return client.get_service(applied.after.name), None
+
+    monkeypatch.setattr(rollouts, "wait_applied", wait)
+    up(environment={"A": "1"})
+
+    assert timeouts[0] > UpdatePolicy().progress_deadline + timedelta(minutes=1)

@@ -195,3 +195,21 @@ def test_up_ends_with_the_urls(warren: Run, manager: InMemoryManager) -> None:
     assert found == {"shop-db": [], "shop-web": urls}
     assert [line.split(" (")[0] for line in text] == [f"shop-web is at {url}" for url in urls]
     assert "(certificate " in text[1]
+
+
+def test_a_service_outlives_the_up_that_does_not_enable_its_profile(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    debug = {"image": "a:1", "profiles": ["tools"]}
+    deploy(warren, manager, old={"image": "a:1"}, debug=debug)
+    up(warren, manager, "debug")
+    tasks = live(manager.state, "debug")
+    write(debug=debug)
+
+    printed = up(warren, manager)
+
+    assert (sorted(images(manager)), live(manager.state, "debug")) == (
+        ["db", "debug", "web"],
+        tasks,
+    )
+    assert "kept shop-debug, whose profiles are not enabled" in printed

@@ -39,7 +39,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("--take-over", action="store_true", help=more)
     build_options.add_options(parser, with_pull=False)
     pull.add_option(parser)
-    wait_options.add_wait_options(parser, "5m longer than the slowest health check allows")
+    wait_options.add_wait_options(parser, "long enough for the health checks and a rollback")
     parser.add_argument("--wait", action="store_true", help="wait for the result, even with -d")
     service_stops.add_timeout_option(parser)
     parser.set_defaults(wait_timeout=None)
@@ -77,7 +77,9 @@ def up(options: Options) -> int:
         converted = conversion.report_notes(selections.select(client, converted, project, choices))
         declaration = declarations.parse(converted.sections_with_defaults, declaration_files.read)
         ownership = declarations.Ownership(
-            owner=converted.name, prune=not choices.is_partial, take_over=options.take_over
+            owner=converted.name,
+            prune=not converted.selection.is_partial,
+            take_over=options.take_over,
         )
         options.owner = converted.name
         if options.no_build:
@@ -85,9 +87,9 @@ def up(options: Options) -> int:
         converted, declaration = pull.with_images(
             options, client, converted, declaration, ownership
         )
-        if options.wait_timeout is None:
-            options.wait_timeout = converted.wait_timeout
         planned = client.apply_declaration(declaration, ownership, dry_run=True)
+        if options.wait_timeout is None:
+            options.wait_timeout = compose_deploying.wait_timeout(converted, planned)
         plan = compose_deploying.with_starts(client, converted, planned)
         if options.dry_run:
             return apply.show_plan(options, plan)
@@ -135,6 +137,7 @@ def _choices(options: Options) -> "Choices":
         remove_orphans=options.remove_orphans,
         scale={key: int(count) for key, count in scale.items()},
         stop_timeout=options.stop_timeout,
+        keep_disabled=True,
     )
 
 
