@@ -3,7 +3,7 @@
 # tasks that use them are stopped during the copy and started afterwards, even if the backup fails. See
 # docs/operate/backup.md.
 #
-#   WARREN_BACKUP_PASSPHRASE=… ansible-playbook -i inventory/mine backup-stack.yml \
+#   WARREN_BACKUP_PASSPHRASE=… warren playbook backup-stack \
 #     -e stack=shop -e stack_dest=/srv/backups
 #
 # With --check, the playbook shows what it would do and checks that this is possible.

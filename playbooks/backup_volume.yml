@@ -2,7 +2,7 @@
 # Backs up a local volume to an encrypted file on the control node. The tasks that use the volume are quiesced
 # during the copy and resumed afterwards, even if the backup fails. See docs/storage/volumes.md.
 #
-#   WARREN_BACKUP_PASSPHRASE=… ansible-playbook -i inventory/mine backup-volume.yml \
+#   WARREN_BACKUP_PASSPHRASE=… warren playbook backup-volume \
 #     -e volume_name=pg-data -e volume_dest=/srv/backups
 #
 # With --check, the playbook shows what it would do and checks that this is possible.

@@ -3,7 +3,7 @@
 # and on their nodes' disks. Then their previous contents are deleted. The tasks that use them are stopped meanwhile.
 # See docs/operate/backup.md.
 #
-#   ansible-playbook -i inventory/mine restore-stack.yml \
+#   warren playbook restore-stack \
 #     -e stack=shop -e stack_archive=/srv/backups/shop-….stack
 #
 # A volume that is only in the backup is created, and one that is only in the stack keeps its data. The stack need not

@@ -3,7 +3,7 @@
 # unchanged until all data is on the node's disk. Then the volume's previous contents are deleted. See
 # docs/storage/volumes.md.
 #
-#   ansible-playbook -i inventory/mine restore-volume.yml \
+#   warren playbook restore-volume \
 #     -e volume_name=pg-data -e volume_archive=/srv/backups/pg-data-….volume -e volume_quiesce=stop
 #
 # With --check, the playbook shows what it would do and checks that this is possible.

@@ -569,7 +569,11 @@ SCENARIOS = (
                 "compose logs --no-log-prefix --tail 1 db | grep -o 'v.*'",
                 {"output": "version 2 has started"},
             ),
-            Step("compose stop db >&2 && compose ps -q | wc -l", {"output": "1"}),
+            Step(
+                "compose stop db >&2 && compose ps -q | wc -l",
+                {"output": Differs(row="`ps`", docker="1", warren="2")},
+            ),
+            Step("compose ps -q --status running | wc -l", {"output": "1"}),
             Step("compose ps -a -q | wc -l", {"output": "2"}),
             Step("compose logs db | grep -o 'version .'", {"output": "version 2"}),
             Step("compose down && ! compose ls -q | grep listings"),

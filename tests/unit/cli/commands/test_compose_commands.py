@@ -68,6 +68,7 @@ def test_an_application_is_deployed_in_the_order_of_its_file(
         "shop-db: created, revision 1, 1 of 1 tasks running",
         "secret shop-key: created",
         "volume shop-data: created",
+        "shop-web is at http://192.0.2.1:80",
     ]
     assert [line.split(",")[0] for line in again.out.splitlines()] == [
         "shop-web: unchanged",
@@ -75,6 +76,7 @@ def test_an_application_is_deployed_in_the_order_of_its_file(
         "shop-db: unchanged",
         "secret shop-key: unchanged",
         "volume shop-data: unchanged",
+        "shop-web is at http://192.0.2.1:80",
     ]
     ages = sorted(manager.state.services.values(), key=lambda service: service.created_at)
     assert [each.spec.name for each in ages] == ["shop-db", "shop-setup", "shop-web"]
@@ -120,6 +122,7 @@ def test_up_removes_objects_that_are_no_longer_in_the_file(
         "secret shop-key: removed",
         "volume shop-data: no longer declared, but kept: it holds data; use warren volume rm to "
         "remove it with its data",
+        "shop-web is at http://192.0.2.1:80",
     ]
     assert sorted(manager.state.services) == ["other", "shop-web"]
 

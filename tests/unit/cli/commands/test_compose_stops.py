@@ -233,7 +233,8 @@ def test_ls_and_ps_leave_out_what_is_stopped_unless_asked(
         return warren("compose", *words).out.split()
 
     warren("compose", "stop", "web")
-    partly = [listed("ps", "--services"), listed("ps", "-a", "--services"), listed("ps", "-q")]
+    running = listed("ps", "-q", "--status", "running")
+    partly = [listed("ps", "--services"), listed("ps", "-a", "--services"), running]
     exited = listed("ps", "--services", "--filter", "status=exited")
     db, row = live(manager.state), listed("ls")[-3:]
     warren("compose", "stop")

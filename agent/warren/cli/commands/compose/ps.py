@@ -21,7 +21,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers `ps` and `ls`."""
     parser = common.add_command(commands, shared, "ps", "list the application's tasks", ps)
     selection.add_services_argument(parser, "show")
-    _add_options(parser, "id", "with -q or --services, include the tasks that are not running")
+    _add_options(parser, "id", "with --services, include the services that are not running")
     more = "only print the names of the services that have such tasks"
     parser.add_argument("--services", action="store_true", help=more)
     more = "only show the tasks that Docker would give this status (repeatable)"
@@ -49,7 +49,7 @@ def ps(options: Options) -> int:
     if options.services and filters:
         raise InvalidInput("can only be status=STATUS with --services", path="--filter")
     statuses.update(options.status)
-    if not statuses and (options.quiet or options.services) and not options.all:
+    if not statuses and options.services and not options.all:
         statuses = {"running", "restarting"}
     with common.client(options) as client:
         found = selection.deployed(options, client, options.compose_service)
