@@ -1,3 +1,4 @@
+---
 minor_changes:
   - >-
     ``warren compose up`` and ``warren_compose`` pin each tag to a digest, so a drain, or ``down``

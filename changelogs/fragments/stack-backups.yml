@@ -1,3 +1,4 @@
+---
 minor_changes:
   - >-
     ``backup-stack.yml`` (``warren backup --stack``) backs up all volumes of a stack or Compose project from one moment,
