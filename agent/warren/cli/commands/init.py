@@ -91,7 +91,7 @@ def _print_result(work: "Installation", outcome: "Outcome") -> None:
         print("To get HTTPS certificates for its routes, run:")
         print(f"  warren init {work.selection} --email ADDRESS")
     print(f"To add a host, run:\n  warren init {work.selection} USER@HOST")
-    print(f"To apply your own changes to the inventory, run:\n  {outcome.command}")
+    print(f"To apply your own changes to the inventory, run:\n  warren init {work.selection}")
     for name in ("WARREN_ENDPOINTS", "WARREN_CONTEXT"):
         if os.environ.get(name, "") not in ("", work.name):
             common.print_stderr(f"warning: {name} is set, and overrides the current context")
