@@ -141,9 +141,13 @@ events audit convert config completion backup-verify tasks profile memory
 """The last words of the commands that change nothing."""
 WITHOUT_DRY_RUN = {
     "runs a program or a test": """
-        exec, service exec, cluster lease run, node check, volume check-driver, security check
+        exec, service exec, cluster lease run, node check, volume check-driver, security check,
+        port-forward
     """,
-    "only writes on this machine": "context use, context add, cluster backup, support-bundle",
+    "passes --check on to Ansible": "playbook",
+    "only writes on this machine": """
+        context use, context add, cluster backup, support-bundle, examples
+    """,
     "has no cluster to ask yet": "cluster init, node join",
     "only creates a credential": "access create, token create, cluster join-token create, ui",
     "depends on a key or a claim that only the real call can check": """
