@@ -16,6 +16,8 @@ from warren.model.custom_resources import (
     CustomResourceSpec,
 )
 from warren.model.errors import Conflict, DeadlineExceeded, NotFound, Unavailable
+from warren.model.image_names import full_name
+from warren.model.image_tags import ImageTag, key
 from warren.model.pushed_images import PushedImage
 from warren.model.rankings import Ranking, RankingSpec
 from warren.model.routes import NamedRoute
@@ -167,6 +169,9 @@ async def test_a_snapshot_holds_the_whole_state() -> None:
         edge_problems={"shop on w1": "port 80 is taken"},
         audit=AuditLine(number=1, line="{}"),
         images={"sha256:1": PushedImage(digest="sha256:1", holders=("w1",), pushed_at=NOON)},
+        image_tags={
+            key("a", "b"): ImageTag(stack="a", image=full_name("b"), digest="", resolved_at=NOON)
+        },
         peerings={"west": a_peering()},
         imports={"web": an_import()},
         admission_policies={
