@@ -5,7 +5,7 @@ state raises a WarrenError, and is skipped.
 """
 
 import hashlib
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
@@ -15,7 +15,7 @@ from warren.core.jobs import runs
 from warren.core.placement import rebalancing
 from warren.core.plans import services
 from warren.core.rollouts import actions, contexts, starts
-from warren.core.services import moves, restarts
+from warren.core.services import moves, restarts, stops
 from warren.core.volume_moves import requests
 from warren.model import manifest, slot_templates
 from warren.model.errors import NotFound, WarrenError
@@ -87,6 +87,19 @@ class Actions:
         state = self._cluster.state
         exited = restarts.retry_exited(state, state.require_service(name))
         return c.Batch(commands=(c.QueueRestart(service=name, expected_version=0), *exited))
+
+    def stop(self, name: str) -> None:
+        """Stops a service."""
+        self._act(stops.stop, name)
+
+    def start(self, name: str) -> None:
+        """Starts a service."""
+        self._act(stops.start, name)
+
+    def _act(self, action: Callable[..., Iterable[c.Command]], name: str) -> None:
+        state = self._cluster.state
+        if commands := tuple(action(state, state.require_service(name), self._cluster.now)):
+            self._cluster.request(c.Batch(commands=commands))
 
     def stop_task(self, name: str, slot: int = 1) -> None:
         """Has the task in a slot replaced."""

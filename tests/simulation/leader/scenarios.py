@@ -140,6 +140,7 @@ class _StepGenerator:
             (4, lambda: named("rollout", action=pick(acts))),
             (1.5, lambda: named("restart")),
             (0.5, lambda: named("stop_task", slot=pick([1, 2]))),
+            (1.5, self._stop_and_start),
             (0.5, self._replace_service),
             (4, self._set_node),
             (1.5, lambda: fault("partition")),
@@ -210,6 +211,14 @@ class _StepGenerator:
     def _scale(self) -> list[Step]:
         manifest = self._service()
         return [_apply({"name": manifest["name"], **self._generator.scale(manifest)})]
+
+    def _stop_and_start(self) -> list[Step]:
+        """Stops a service, and usually starts it again. An update may come in between."""
+        manifest, pick = self._service(), self._random.choice
+        name = {"name": manifest["name"]}
+        between = [self._update(manifest)] if self._random.random() < 0.3 else []
+        start = [{"after": pick([0.05, 2, 30]), "do": "start", **name}] * pick([0, 1, 1, 1])
+        return [{"do": "stop", **name}, *between, *start]
 
     def _replace_service(self) -> list[Step]:
         name = self._service()["name"]
