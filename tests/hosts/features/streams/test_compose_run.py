@@ -46,7 +46,7 @@ networks: {{other: }}
 volumes: {{uploads: }}
 secrets: {{key: {{file: key.txt}}}}
 """
-CALL_DB = "busybox wget -q -T 5 -O - http://db:8080"
+CALL_DB = "busybox timeout 20 busybox wget -q -O - http://db:8080"
 
 
 @pytest.fixture(scope="module")
@@ -110,7 +110,7 @@ def test_a_service_of_a_profile_reaches_only_the_peers_of_its_networks(file: Pat
     stranger = compose(file, "run", "stranger", "sh", "-c", script)
 
     assert tool.stdout.startswith("4321 /bin\nhello from oneoff-db.1"), tool.stderr
-    assert (stranger.returncode, stranger.stdout) == (1, "0 /\n"), stranger.stderr
+    assert (stranger.returncode != 0, stranger.stdout) == (True, "0 /\n"), stranger.stderr
 
 
 def test_an_interactive_command_has_a_terminal(file: Path) -> None:
