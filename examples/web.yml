@@ -5,7 +5,7 @@ service:
   image: "registry.example/web:{{ version | default('1.5') }}"
   replicas: 3
   ports:
-    - {name: http, target: 8080, published: 80}
+    - {name: http, target: 8080, published: 8080}
   env:
     LOG_LEVEL: info
   resources:
