@@ -48,7 +48,7 @@ def test_creates_a_cluster_and_then_changes_nothing(config: Path, capsys: Captur
     assert main([*words, "-o", "json"]) == 0
 
     assert "] Install\n" in first.err
-    assert f"ansible-playbook -i {inventory} warren.core.site\n" in first.out
+    assert "changes to the inventory, run:\n  warren init --name shop\n" in first.out
     assert "\nwarren_acme_email: ops@shop.example\n" in written["group_vars/all.yml"]
     assert (contexts.current(), contents(inventory)) == ("shop", written)
     result = json.loads(capsys.readouterr().out)
