@@ -95,6 +95,25 @@ async def test_a_stack_has_its_urls_and_the_logs_of_all_services(
         await expect(column(page, "Objects", "Name").first).to_have_text("shop-cache")
 
 
+async def test_a_digest_is_short_until_it_is_asked_for(chrome: Browser, site: Site) -> None:
+    """Runs before the tests whose events would push the deployment off the first page."""
+    image = site.manager.context.store.state.services["shop-db"].spec.image
+    digest = image.partition("@sha256:")[2]
+    async with signed_in(chrome, site, "/") as opened:
+        page = opened.page
+        pages = ("/events", "/services", "/stacks/shop", "/services/shop-db/revisions")
+        for path in (*pages, "/services/shop-db"):
+            await page.goto(site.base + path)
+            await expect(button(page, f"@{digest[:12]}").first).to_be_attached()
+            await opened.settled()
+            assert digest not in await page.locator("main").text_content(), path
+
+        await button(page, f"@{digest[:12]}").first.press("Enter")
+
+        await expect(page.locator(".facts code")).to_have_text(image)
+        await check_page(opened)
+
+
 async def test_a_stack_is_stopped_started_and_restarted_after_a_plan(
     chrome: Browser, site: Site
 ) -> None:
@@ -203,24 +222,6 @@ async def test_a_deployer_is_offered_no_terminal(chrome: Browser, site: Site) ->
         await opened.settled()
 
         await expect(link(opened.page, "Terminal")).to_have_count(0)
-
-
-async def test_a_digest_is_short_until_it_is_asked_for(chrome: Browser, site: Site) -> None:
-    image = site.manager.context.store.state.services["shop-db"].spec.image
-    digest = image.partition("@sha256:")[2]
-    async with signed_in(chrome, site, "/") as opened:
-        page = opened.page
-        pages = ("/events", "/services", "/stacks/shop", "/services/shop-db/revisions")
-        for path in (*pages, "/services/shop-db"):
-            await page.goto(site.base + path)
-            await expect(button(page, f"@{digest[:12]}").first).to_be_attached()
-            await opened.settled()
-            assert digest not in await page.locator("main").text_content(), path
-
-        await button(page, f"@{digest[:12]}").first.press("Enter")
-
-        await expect(page.locator(".facts code")).to_have_text(image)
-        await check_page(opened)
 
 
 async def test_scaling_names_only_the_owner_and_what_it_would_reset(
