@@ -202,7 +202,8 @@ async def test_the_list_of_services_has_their_routes(chrome: Browser, site: Site
 
 
 async def test_a_service_leads_with_its_tasks_and_a_terminal(chrome: Browser, site: Site) -> None:
-    first = min(site.manager.context.store.state.tasks_of("shop-worker"), key=lambda t: t.slot)
+    tasks = site.manager.context.store.state.tasks_of("shop-worker")
+    first = min((task for task in tasks if task.wanted), key=lambda task: task.slot)
     async with signed_in(chrome, site, "/services/shop-worker") as opened:
         page = opened.page
         await expect(page.locator("main h2").first).to_have_text("Tasks")
