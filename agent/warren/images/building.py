@@ -77,11 +77,11 @@ def _command(tool: Tool, job: BuildJob, directory: Path) -> Iterator[str]:
     # Builders disagree on which ignore file applies. All of them prefer one that is named after
     # the Dockerfile, so these copies make them read the files that the hash covers.
     dockerfile, ignore_file = directory / "Dockerfile", directory / "Dockerfile.dockerignore"
-    dockerfile.write_bytes(sources.dockerfile)
+    text = sources.dockerfile.decode("latin-1")  # This encoding keeps every byte.
+    keyed = text if tool.name == "docker" else dockerfiles.with_cache_keys(text, spec.args)
+    dockerfile.write_bytes((keyed or text).encode("latin-1"))
     ignore_file.write_text(str(sources.ignored), encoding="utf-8")
     if tool.name != "docker":
-        text = dockerfiles.with_cache_keys(sources.dockerfile.decode("latin-1"), spec.args)
-        dockerfile.write_bytes(text.encode("latin-1"))  # This encoding keeps every byte.
         # The OCI format would ignore SHELL. The export converts the image.
         yield from (
             "build",
@@ -90,6 +90,7 @@ def _command(tool: Tool, job: BuildJob, directory: Path) -> Iterator[str]:
             "--force-rm",
             f"--ignorefile={ignore_file}",
         )
+        yield from ("--no-cache",) if keyed is None else ()
         yield from ("--pull-always",) if job.pull else ()
         yield from (f"--cache-from={each}" for each in spec.cache_from if _is_repository(each))
         yield from (f"--cache-to={each}" for each in spec.cache_to if _is_repository(each))

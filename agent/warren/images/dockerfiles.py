@@ -64,14 +64,15 @@ def used_images(dockerfile: str, arguments: Mapping[str, str]) -> frozenset[str]
     return frozenset(found)
 
 
-def with_cache_keys(dockerfile: str, arguments: Mapping[str, str]) -> str:
+def with_cache_keys(dockerfile: str, arguments: Mapping[str, str]) -> str | None:
     """Precedes each `ARG` of a stage with one that is named after the hash of its values.
 
     The cache of buildah and Podman ignores a changed value outside of `RUN`, so that `ENV A=$A`
-    would keep the old one. It does compare the names of the arguments.
+    would keep the old one. It does compare the names of the arguments. Returns None if the file has
+    lines that may only look like an `ARG`, so that the cache cannot be used.
     """
     if _OTHER_LINES.search(dockerfile):
-        return dockerfile
+        return None if re.search(r"(?im)^\s*ARG\b", dockerfile) else dockerfile
     values, is_in_stage = dict(arguments), False
 
     def marked(instruction: re.Match[str]) -> str:

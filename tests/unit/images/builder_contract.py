@@ -82,10 +82,12 @@ class BuilderContract:
         assert labels_of(image)["text"] == labels["text"]
         assert (image.architectures, image.user, image.volumes) == (("amd64",), "7", ("/data",))
 
+    @pytest.mark.parametrize("directive", ["", "# escape=`\n"], ids=["plain", "escape"])
     def test_a_changed_argument_is_not_taken_from_the_cache(
-        self, tool: Tool, tmp_path: Path
+        self, tool: Tool, tmp_path: Path, directive: str
     ) -> None:
         dockerfile = "ARG A={}\nARG B=$A\nFROM scratch\nCOPY a /\narg B\nLABEL b=$B\nUSER $B\n"
+        dockerfile = directive + dockerfile
         directory = write_files(tmp_path / "app", {"a": ""})
 
         images = [
