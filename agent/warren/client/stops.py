@@ -41,7 +41,7 @@ class Outcome:
     """`stopped`, `started` or `restarted`."""
     changed: bool
     plan: tuple[str, ...] = ()
-    """The tasks that would stop and start, for a dry run."""
+    """The tasks that stop and start."""
 
     def line(self, settings: Settings) -> str:
         """Returns the outcome for people. It claims no more than the caller has waited for."""
@@ -132,11 +132,9 @@ def _order(views: Iterable[ServiceView]) -> tuple[str, ...]:
 
 def _plan(request: _Request, name: str, done: str, settings: Settings) -> Outcome:
     planned = request(name, dry_run=True)
-    if settings.dry_run:
-        return Outcome(name=name, done=done, changed=planned.changed, plan=planned.plan)
-    for warning in plan_warnings(planned.plan):
+    for warning in () if settings.dry_run else plan_warnings(planned.plan):
         settings.on_warning(warning)
-    return Outcome(name=name, done=done, changed=planned.changed)
+    return Outcome(name=name, done=done, changed=planned.changed, plan=planned.plan)
 
 
 def _wait_running(client: Client, outcome: Outcome, settings: Settings) -> None:

@@ -5,7 +5,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -33,10 +32,7 @@ def act(module: WarrenModule, client: Client, views: Sequence[ServiceView]) -> d
         wait_timeout=timedelta(seconds=module.params["wait_timeout"]),
         on_warning=module.warn,
     )
-    planned = action(client, views, replace(settings, dry_run=True))
-    if not module.check_mode:
-        done = action(client, views, settings)
-        planned = [replace(a, changed=b.changed) for a, b in zip(planned, done, strict=True)]
+    planned = action(client, views, settings)
     return {
         "changed": any(each.changed for each in planned),
         "services": [each.to_dict() for each in planned],

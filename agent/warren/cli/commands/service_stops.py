@@ -65,5 +65,6 @@ def act(
             on_warning=common.print_stderr,
         )
         found = action(client, views, settings)
-    lines = (line for each in found for line in common.plan_lines(each.line(settings), each.plan))
+    plans = ((each.line(settings), each.plan if settings.dry_run else ()) for each in found)
+    lines = (line for title, plan in plans for line in common.plan_lines(title, plan))
     return common.show_result(options, [each.to_dict() for each in found], *lines)
