@@ -230,7 +230,7 @@ EXAMPLES = r"""
       - name: web
         image: registry.example/web:1.5
         replicas: 3
-        ports: [{target: 8080, published: 80}]
+        ports: [{target: 8080, published: 8080}]
       - name: queue
         image: registry.example/queue:2
     routes:

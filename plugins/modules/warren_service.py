@@ -442,7 +442,7 @@ EXAMPLES = r"""
     image: registry.example/web:1.5
     replicas: 3
     ports:
-      - {name: http, target: 8080, published: 80}
+      - {name: http, target: 8080, published: 8080}
     health:
       http: {path: /healthz}
       interval: 2s
