@@ -44,6 +44,7 @@ FIELDS_SINCE: Mapping[tuple[str, str], int] = {
     ("LogsRequest", "stack"): 7,
     ("DeleteNodeRequest", "followed_by"): 7,
     ("ApplyDeclarationRequest", "try_policies"): 7,
+    ("ApplyDeclarationRequest", "spare"): 7,
     ("CreateTokenRequest", "not_after"): 7,
     ("IssueOperatorCertificateRequest", "not_after"): 7,
 }

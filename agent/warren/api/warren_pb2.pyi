@@ -19492,6 +19492,7 @@ class ApplyDeclarationRequest(_message.Message):
     CUSTOM_RESOURCE_DEFINITIONS_FIELD_NUMBER: _builtins.int
     CUSTOM_RESOURCES_FIELD_NUMBER: _builtins.int
     TRY_POLICIES_FIELD_NUMBER: _builtins.int
+    SPARE_FIELD_NUMBER: _builtins.int
     owner: _builtins.str
     prune: _builtins.bool
     prune_volumes: _builtins.bool
@@ -19528,6 +19529,10 @@ class ApplyDeclarationRequest(_message.Message):
     def custom_resource_definitions(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplyCustomResourceDefinitionRequest]: ...
     @_builtins.property
     def custom_resources(self) -> _containers.RepeatedCompositeFieldContainer[Global___ApplyCustomResourceRequest]: ...
+    @_builtins.property
+    def spare(self) -> _containers.RepeatedCompositeFieldContainer[Global___ObjectKey]:
+        """Not pruned, nor are the objects that such a service uses."""
+
     def __init__(
         self,
         *,
@@ -19552,10 +19557,11 @@ class ApplyDeclarationRequest(_message.Message):
         custom_resource_definitions: _abc.Iterable[Global___ApplyCustomResourceDefinitionRequest] | None = ...,
         custom_resources: _abc.Iterable[Global___ApplyCustomResourceRequest] | None = ...,
         try_policies: _builtins.bool = ...,
+        spare: _abc.Iterable[Global___ObjectKey] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "cluster", b"cluster", "lease", b"lease"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "admission_policies", b"admission_policies", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "imports", b"imports", "lease", b"lease", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "take_over", b"take_over", "try_policies", b"try_policies", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "admission_policies", b"admission_policies", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "imports", b"imports", "lease", b"lease", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "spare", b"spare", "take_over", b"take_over", "try_policies", b"try_policies", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015

@@ -176,22 +176,6 @@ def apply(
     meet its condition.
     """
     side_effects.apply(client, converted.selection, planned)
-    progress = on_service, on_rollout, on_fill
-    applied = _apply_waves(client, converted, declaration, ownership, planned, timeout, *progress)
-    return side_effects.added_to(applied, converted.selection)
-
-
-def _apply_waves(
-    client: Client,
-    converted: ConvertedProject,
-    declaration: Declaration,
-    ownership: Ownership,
-    planned: DeclarationApplied,
-    timeout: timedelta,
-    on_service: waits.Progress | None,
-    on_rollout: rollouts.Progress | None,
-    on_fill: populate.Progress,
-) -> DeclarationApplied:
     names = [each.spec.name for each in declaration.services]
     order = waves.waves(names, converted.dependencies)
     awaited = waves.required_conditions(converted.dependencies)
@@ -207,15 +191,19 @@ def _apply_waves(
         for wave in order:
             result = start_exited(client, converted, result, wave)
             wait_for((each for each in result.services if each.changed), wave)
-        return result
+        return side_effects.added_to(result, converted.selection)
     without_prune = replace(ownership, prune=False, prune_volumes=False, allow_empty=False)
     created = _populate_volumes(client, converted, declaration, without_prune, planned, on_fill)
     for name in converted.superseded:
         with suppress(FailedPrecondition):  # A rollout has not finished with it.
             client.delete_volume(name)
+
+    def completed(result: DeclarationApplied) -> DeclarationApplied:
+        return side_effects.added_to(_with_volumes(result, created), converted.selection)
+
     if len(order) < 2:
         result = client.apply_declaration(declaration, ownership)
-        return _with_volumes(start_exited(client, converted, result, names), created)
+        return completed(start_exited(client, converted, result, names))
     deployed = set(order[0])
     released = handovers.releases(planned.services, deployed)
     first = _first_wave(declaration, planned, deployed, released)
@@ -239,7 +227,7 @@ def _apply_waves(
     again = {ObjectKey(kind=ObjectKind.ROUTE, name=each.spec.name) for each in declaration.routes}
     removed = (each for each in applied[0].pruned if each.key not in again)
     pruned = tuple(deferred.get(each.key, each) if each.stays else each for each in removed)
-    return _with_volumes(replace(_merge_results(applied, names, plans), pruned=pruned), created)
+    return completed(replace(_merge_results(applied, names, plans), pruned=pruned))
 
 
 def wait_timeout(converted: ConvertedProject, planned: DeclarationApplied) -> timedelta:

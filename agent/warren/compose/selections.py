@@ -1,27 +1,31 @@
 """Limits a deployment to some of a project's services, and applies the other options of `up`.
 
-A partial deployment prunes nothing, and replaces no task of another service. Its only change to
-another service is to admit the deployed services in `allow_from`, as their networks require.
+A partial deployment replaces no task of another service. Its only change to another service is to
+admit the deployed services in `allow_from`, as their networks require.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from enum import Enum
 from typing import Any
 
+from warren.api import request_versions
 from warren.client import Client
 from warren.compose import members
 from warren.compose.converting import ConvertedProject, modes, names, snapshots
 from warren.compose.converting.projects import Selection
 from warren.compose.converting.scopes import Manifest
 from warren.compose.project import Note, Project
+from warren.model import kinds
 from warren.model.errors import InvalidInput, NotFound
+from warren.model.provenance import ObjectKey
 from warren.model.services import ServiceSpec
 from warren.model.views import ServiceView
 from warren.reports.stack_reports import owner_of
 
 _RESOURCES = ("volumes", "configs", "secrets")
+_SPARE_SINCE = request_versions.FIELDS_SINCE["ApplyDeclarationRequest", "spare"]
 
 
 class Recreate(Enum):
@@ -42,7 +46,7 @@ class Choices:
     recreate: Recreate = Recreate.AUTO
     recreate_dependencies: bool = False
     remove_orphans: bool = False
-    """True to remove the services that the files lack even in a partial deployment."""
+    """True to remove what the files lack even in a partial deployment."""
     scale: Mapping[str, int] = field(default_factory=dict)
     """The replica counts that `scaled` has put into the project."""
     stop_timeout: timedelta | None = None
@@ -80,11 +84,16 @@ def select(
             raise InvalidInput(message, path="scale")
     may_spare = choices.keep_disabled and project.disabled
     views = client.list_services(summary=True) if choices.is_partial or may_spare else ()
-    return _selected(converted, project, choices, views)
+    can_spare = not may_spare or client.get_cluster().commands_version >= _SPARE_SINCE
+    return _selected(converted, project, choices, views, can_spare)
 
 
 def _selected(
-    converted: ConvertedProject, project: Project, choices: Choices, views: Sequence[ServiceView]
+    converted: ConvertedProject,
+    project: Project,
+    choices: Choices,
+    views: Sequence[ServiceView],
+    can_spare: bool,
 ) -> ConvertedProject:
     if unknown := [key for key in choices.services if key not in project.services]:
         raise NotFound(f"no such service: {unknown[0]}")
@@ -98,18 +107,40 @@ def _selected(
     result = replace(converted, selection=selection)
     if choices.is_partial:
         result = _partial(result, project, chosen, choices, views)
-    elif spared := _deployed_disabled(converted, project, views):
-        text = (
-            f"kept {', '.join(spared)}, whose profiles are not enabled. Until they are enabled or "
-            "removed, up removes no objects other than services"
-        )
-        result = replace(result, notes=(*result.notes, Note(path="profiles", text=text)))
-        result = _partial(result, project, chosen, replace(choices, remove_orphans=True), views)
+    elif disabled := _deployed_disabled(converted, project, views):
+        result = _with_disabled(result, disabled, _deployed(converted, views), can_spare)
     if (again := converted.with_images) is None:
         return result
     return replace(
-        result, with_images=lambda found: _selected(again(found), project, choices, views)
+        result,
+        with_images=lambda found: _selected(again(found), project, choices, views, can_spare),
     )
+
+
+def _with_disabled(
+    converted: ConvertedProject,
+    disabled: Sequence[str],
+    deployed: Mapping[str, ServiceSpec],
+    can_spare: bool,
+) -> ConvertedProject:
+    """Keeps the deployed services whose profiles are not enabled, and their connections."""
+    text = f"kept {', '.join(disabled)}, whose profiles are not enabled"
+    text += "" if can_spare else ". Nothing else is removed either, until the managers are upgraded"
+    manifests = converted.sections["services"]
+    services = [_with_callers(each, deployed.get(each["name"]), disabled) for each in manifests]
+    spared = _keys({"services": disabled}) if can_spare else ()
+    return replace(
+        converted,
+        sections={**converted.sections, "services": services},
+        notes=(*converted.notes, Note(path="profiles", text=text)),
+        selection=replace(converted.selection, prunes=can_spare, spared=spared),
+    )
+
+
+def _keys(names: Mapping[str, Iterable[str]]) -> tuple[ObjectKey, ...]:
+    """Returns the keys of the objects with these names, which are grouped by section."""
+    pairs = ((kind.key, name) for kind in kinds.OWNED for name in names.get(kind.section, ()))
+    return tuple(ObjectKey(kind=kind, name=name) for kind, name in pairs)
 
 
 def _deployed_disabled(
@@ -163,7 +194,10 @@ def _partial(
     ]
     sections = _with_resources(converted, services)
     callers = _new_callers(manifests, deployed, set(chosen) - kept)
-    orphans = deployed.keys() - manifests.keys() - disabled if choices.remove_orphans else ()
+    others = {
+        k: [e["name"] for e in converted.sections.get(k, ())] for k in ("routes", *_RESOURCES)
+    }
+    others["services"] = sorted((manifests.keys() - chosen) | kept | disabled)
     volumes = {each["name"]: each for each in sections["volumes"]}
     stems = {e["labels"][snapshots.LABEL] for e in volumes.values() if snapshots.is_snapshot(e)}
     notes = (
@@ -186,7 +220,8 @@ def _partial(
             is_partial=True,
             kept=frozenset(kept),
             allow_from={n: (*deployed[n].allow_from, *added) for n, added in callers.items()},
-            orphans=tuple(sorted(orphans)),
+            prunes=choices.remove_orphans,
+            spared=_keys(others) if choices.remove_orphans else (),
         ),
     )
 

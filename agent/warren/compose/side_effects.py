@@ -3,7 +3,6 @@
 from warren.client import Client, declarations, stops
 from warren.client.answers import DeclarationApplied
 from warren.compose.converting.projects import Selection
-from warren.model.declarations import PrunedObject
 from warren.model.errors import FailedPrecondition
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import replace
@@ -24,11 +23,8 @@ def check(selection: Selection, planned: DeclarationApplied) -> None:
 def apply(
     client: Client, selection: Selection, planned: DeclarationApplied, *, dry_run: bool = False
 ) -> None:
-    """Sets the stop timeouts, removes the orphans, and admits the new callers."""
-    ending = [*selection.orphans, *_ending(selection, planned)]
-    stops.set_timeouts(client, ending, selection.stop_timeout, dry_run=dry_run)
-    for name in selection.orphans:
-        client.delete_service(name, dry_run=dry_run)
+    """Sets the stop timeouts, and admits the new callers."""
+    stops.set_timeouts(client, _ending(selection, planned), selection.stop_timeout, dry_run=dry_run)
     for name, callers in selection.allow_from.items():
         spec = ServiceSpec(name=name, image="", allow_from=callers)
         client.apply_service(spec, ("allow_from",), dry_run=dry_run)
@@ -36,13 +32,11 @@ def apply(
 
 def added_to(applied: DeclarationApplied, selection: Selection) -> DeclarationApplied:
     """Returns the result of the declaration with the changes of `apply`."""
-    keys = (ObjectKey(kind=ObjectKind.SERVICE, name=name) for name in selection.orphans)
     kept = {ObjectKey(kind=ObjectKind.SERVICE, name=name) for name in selection.kept}
     return replace(
         applied,
-        changed=applied.changed or bool(selection.orphans or selection.allow_from),
+        changed=applied.changed or bool(selection.allow_from),
         undeclared_keys=tuple(e for e in applied.undeclared_keys if e.object not in kept),
-        pruned=(*applied.pruned, *(PrunedObject(key=key) for key in keys)),
     )
 
 

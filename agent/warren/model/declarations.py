@@ -104,6 +104,8 @@ class Ownership:
     """True to reset keys that the owner previously declared and now omits to their defaults."""
     forget_keys: bool = False
     """True to keep the values of such keys and stop reporting them."""
+    spare: tuple[ObjectKey, ...] = ()
+    """Undeclared objects that are not pruned. A service's routes, volumes and files stay too."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -73,7 +73,8 @@ def read(module: WarrenModule, projects: Sequence[Any] = ()) -> tuple[Declaratio
         for section, manifests in project.sections_with_defaults.items():
             found[section].extend(manifests)
     mask_secrets(module, found)
-    ownership = {f.name: params[f.name] for f in fields(declarations.Ownership) if params[f.name]}
+    options = (each.name for each in fields(declarations.Ownership))
+    ownership = {name: params[name] for name in options if params.get(name)}
     for project in projects:
         ownership.setdefault("owner", project.name)
     if not any(found.values()) and not params["allow_empty"]:

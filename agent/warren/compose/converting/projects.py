@@ -40,6 +40,7 @@ from warren.compose.project import ImageLookup, Note, Project
 from warren.model.declarations import Sections
 from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
+from warren.model.provenance import ObjectKey
 from warren.model.services import ServiceSpec
 
 _NEVER_RESET = ("name", "image", "registry_auth", "job", "keep_image_volumes")
@@ -51,15 +52,16 @@ class Selection:
     """The effects of the options of `up`, from `compose/selections.py`. It has cluster names."""
 
     is_partial: bool = False
-    """True if the sections lack some objects of the project, so that nothing may be pruned."""
+    """True if the sections lack some objects of the project, so that others may not change."""
+    prunes: bool = True
+    spared: tuple[ObjectKey, ...] = ()
+    """The project's objects that pruning leaves, although the sections lack them."""
     kept: frozenset[str] = frozenset()
     """The services that keep the fields that their manifests omit."""
     recreated: frozenset[str] = frozenset()
     """The services whose tasks are replaced even without a change."""
     allow_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The new `allow_from` of the services that must admit a selected one."""
-    orphans: tuple[str, ...] = ()
-    """The services to remove although the deployment is partial."""
     stop_timeout: timedelta | None = None
 
 

@@ -67,6 +67,27 @@ def objects_to_adopt(
     return tuple(found)
 
 
+def objects_to_prune(
+    state: ClusterState, ownership: Ownership, declared: Collection[ObjectKey]
+) -> tuple[ObjectKey, ...]:
+    """Returns the undeclared objects that the owner does not spare, in removal order."""
+    if not ownership.prune:
+        return ()
+    spared = set(ownership.spare)
+    services = {each.name for each in spared if each.kind is ObjectKind.SERVICE}
+    routes = (name for name, each in state.routes.items() if each.spec.service in services)
+    spared.update(ObjectKey(kind=ObjectKind.ROUTE, name=name) for name in routes)
+    users = services | {str(each) for each in spared if each.kind is ObjectKind.ROUTE}
+    found = undeclared(state, ownership.owner, {*declared, *spared})
+    return tuple(key for key in found if not users or users.isdisjoint(_users(state, key)))
+
+
+def _users(state: ClusterState, key: ObjectKey) -> tuple[str, ...]:
+    if key.kind in _FILES:
+        return references.users(state, _FILES[key.kind], key.name)
+    return mounts.users(state, key.name) if key.kind is ObjectKind.VOLUME else ()
+
+
 def undeclared(
     state: ClusterState, owner: str, declared: Collection[ObjectKey]
 ) -> tuple[ObjectKey, ...]:

@@ -70,6 +70,7 @@ class DeclarationsApi:
             take_over=request.take_over,
             prune_keys=request.prune_keys,
             forget_keys=request.forget_keys,
+            spare=tuple(convert.from_message(each, ObjectKey) for each in request.spare),
         )
         options = WriteOptions(
             caller=caller,
@@ -132,7 +133,7 @@ class DeclarationsApi:
         """Returns the combined intent of all parts, including the objects to prune."""
         keys = {_stored_key(state, part) for part in parts}
         adopted = owners.objects_to_adopt(state, ownership, sorted(keys, key=str))
-        to_prune = owners.undeclared(state, ownership.owner, keys) if ownership.prune else ()
+        to_prune = owners.objects_to_prune(state, ownership, keys)
         now, is_atomic = self._context.now(), self._context.store.knows(versions.SINCE[Transaction])
         draft = DeclarationDraft(state, now, is_atomic=is_atomic)
         pruned = [PrunedObject(key=key) for key in to_prune if key.kind in _PRUNED_FIRST]

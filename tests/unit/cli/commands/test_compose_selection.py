@@ -3,8 +3,11 @@
 import json
 from datetime import timedelta
 from pathlib import Path
+from unittest import mock
 
 import pytest
+from warren.client import Client
+from warren.model.errors import FailedPrecondition
 
 from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
@@ -213,3 +216,45 @@ def test_a_service_outlives_the_up_that_does_not_enable_its_profile(
         tasks,
     )
     assert "kept shop-debug, whose profiles are not enabled" in printed
+
+
+def test_orphans_stay_if_the_deployment_fails(warren: Run, manager: InMemoryManager) -> None:
+    deploy(warren, manager, old={"image": "a:1"})
+    write(web={"image": "web:2"})
+    apply = Client.apply_declaration
+
+    def refuse(client, *arguments, dry_run=False, **options):
+        if not dry_run:
+            raise FailedPrecondition("the cluster has changed since the plan")
+        return apply(client, *arguments, dry_run=True, **options)
+
+    with mock.patch.object(Client, "apply_declaration", refuse):
+        ran = warren("compose", "up", "-d", "--remove-orphans", "web")
+
+    assert (ran.code, images(manager)) == (1, {"web": "web:1", "db": "db:1", "old": "a:1"})
+
+
+@pytest.mark.parametrize("words", [[], ["--remove-orphans", "web"]])
+def test_an_orphan_goes_with_its_files_and_other_services_keep_theirs(
+    warren: Run, manager: InMemoryManager, words: list[str]
+) -> None:
+    def service(name: str, port: int) -> dict:
+        Path(f"{name}.conf").write_text(name)
+        routes = [{"host": f"{name}.example.com", "port": 80}]
+        mounts = [f"./{name}.conf:/etc/app.conf", f"/var/{name}"]
+        more = {"x-warren": {"routes": routes}, "ports": [f"{port}:80"]}
+        return {"image": "a:1", "volumes": mounts, **more}
+
+    debug = service("debug", 8001) | {"profiles": ["tools"]}
+    cache = service("cache", 8002)
+    deploy(warren, manager, old=service("old", 8003), debug=debug, cache=cache)
+    up(warren, manager, "debug")
+    before = set(manager.state.configs)
+    write(web={"image": "web:2", "ports": ["8003:80"]}, debug=debug, cache=cache)
+
+    printed = up(warren, manager, *words)
+    up(warren, manager, *words)
+
+    assert sorted(images(manager)) == ["cache", "db", "debug", "web"]
+    assert ["old" in each for each in before - set(manager.state.configs)] == [True]
+    assert not [e for e in printed.splitlines() if "stays" in e and "old" not in e]

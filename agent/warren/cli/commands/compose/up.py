@@ -51,7 +51,7 @@ def _add_selection_options(parser: argparse.ArgumentParser) -> None:
         "--force-recreate": "replace the tasks of the named services, even without a change",
         "--always-recreate-deps": "replace the tasks of their dependencies too",
         "--no-recreate": "only create, start and scale services, and change or remove none",
-        "--remove-orphans": "remove the services that the files lack, even if services are named",
+        "--remove-orphans": "remove what the files lack, even if services are named",
         "--no-build": "use the images that were built last, even if their sources have changed",
     }
     for name, more in flags.items():
@@ -78,7 +78,8 @@ def up(options: Options) -> int:
         declaration = declarations.parse(converted.sections_with_defaults, declaration_files.read)
         ownership = declarations.Ownership(
             owner=converted.name,
-            prune=not converted.selection.is_partial,
+            prune=converted.selection.prunes,
+            spare=converted.selection.spared,
             take_over=options.take_over,
         )
         options.owner = converted.name
