@@ -142,7 +142,9 @@ def test_data_from_before_the_upgrade_survives_the_first_replacement(
     "step",
     [
         lifecycle.update,
+        lifecycle.update_one_by_one,
         lifecycle.failed_update,
+        lifecycle.stop_and_start,
         lifecycle.restart,
         lifecycle.down_and_up,
         lifecycle.clean_exit_and_up,

@@ -72,6 +72,21 @@ def update(applications: Applications) -> None:
     in_parallel(_up, applications)
 
 
+def update_one_by_one(applications: Applications) -> None:
+    for each in applications:
+        each.write_file(uuid.uuid4().hex)
+    in_parallel(lambda each: each.up_one_by_one(), applications)
+
+
+def stop_and_start(applications: Applications) -> None:
+    def stop_and_start_one(application: Application) -> None:
+        for command in ("stop", "start"):
+            application.cluster.warren("service", command, *application.services)
+        assert application.unready() == {}, application.unready()
+
+    in_parallel(stop_and_start_one, applications)
+
+
 def failed_update(applications: Applications) -> None:
     """Deploys a version that crashes, and waits for the rollback."""
 

@@ -116,6 +116,10 @@ class Application(ABC):
     def down(self) -> None:
         """Removes the services, and keeps the volumes."""
 
+    def up_one_by_one(self) -> None:
+        """Deploys each service by itself, if the tool can."""
+        self.up()
+
     @property
     def file(self) -> Path:
         return self.cluster.directory / self.name / "application.yml"
@@ -230,6 +234,13 @@ class ComposeProject(Application):
         if self.by_playbook:
             return self._play(succeeds=succeeds, compose=self.file)
         return self.cluster.warren("compose", "-f", str(self.file), "up", succeeds=succeeds)
+
+    def up_one_by_one(self) -> None:
+        """Also runs a one-off job beside each service first, as for a migration."""
+        compose = ("compose", "-f", str(self.file))
+        for program in self.programs:
+            self.cluster.warren(*compose, "run", "-T", "--entrypoint", "true", program.name)
+            self.cluster.warren(*compose, "up", "--remove-orphans", program.name)
 
     def down(self) -> None:
         self.cluster.warren("compose", "-f", str(self.file), "down")
