@@ -4,7 +4,7 @@ Only what is missing is created, and only what has stopped is started. Nothing t
 even if the file has.
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
@@ -35,12 +35,6 @@ def deployment(client: Client, declaration: Declaration) -> Deployment:
             FileKind.CONFIG: {view.spec.name for view in client.list_configs()},
         },
     )
-
-
-def closure(dependencies: Mapping[str, Conditions], direct: Iterable[str]) -> set[str]:
-    """Returns the services with their direct and indirect dependencies."""
-    found = set(direct)
-    return found.union(*(closure(dependencies, dependencies.get(name, ())) for name in found))
 
 
 def to_build(

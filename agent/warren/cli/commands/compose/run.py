@@ -107,7 +107,7 @@ def _prepare(
 ) -> "Declaration":
     """Builds the images, and starts what the job needs unless it is refused. Returns the job."""
     from warren.client import declaration_files
-    from warren.compose import deploy, one_offs, prerequisites
+    from warren.compose import deploy, members, one_offs, prerequisites
     from warren.model import declarations
 
     converted = deploy.convert_for(
@@ -119,7 +119,7 @@ def _prepare(
     now = prerequisites.deployment(client, whole)
     one_offs.require_no_second_copy(service, request, now)
     conditions = {} if options.no_deps else converted.dependencies.get(service.name, {})
-    dependencies = prerequisites.closure(converted.dependencies, conditions)
+    dependencies = members.reachable(conditions, converted.dependencies)
     converted, built = pull.with_images(
         options,
         client,
