@@ -18,3 +18,4 @@ bugfixes:
   - With buildah and Podman, a changed build argument now also changes ``ENV``, ``LABEL`` and other cached instructions.
   - Adding ``:ro`` to a local directory in a Compose file deploys its files without a ``down``. Its volume is kept.
   - No registry is asked about an image that was imported with its digest.
+  - "``warren compose config`` prints the top-level ``x-warren``, and escapes ``$`` in YAML, so that its output can be deployed."

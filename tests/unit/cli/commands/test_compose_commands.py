@@ -287,3 +287,20 @@ def test_files_are_printed_without_the_values_of_secrets(
     ran = warren("compose", "config", "-o", "json")
 
     assert json.loads(ran.out)["secrets"] == {"key": {"name": "shop_key", "environment": "KEY"}}
+
+
+def test_the_output_of_config_converts_like_the_file(warren: Run, tmp_path: Path) -> None:
+    route = {"host": "www.example.com", "service": "shop-web", "port": 80}
+    project = {
+        "name": "shop",
+        "services": {"web": {"image": "a:1", "environment": {"PROMPT": "$$USER"}}},
+        "x-warren": {"routes": {"www": route}},
+    }
+    written, printed = tmp_path / "written.yaml", tmp_path / "printed.yaml"
+    written.write_text(json.dumps(project))
+
+    printed.write_text(warren("compose", "-f", str(written), "config").out)
+
+    first, second = (warren("compose", "-f", str(e), "convert").out for e in (written, printed))
+    assert "www.example.com" in first
+    assert second == first

@@ -2,6 +2,7 @@
 
 import argparse
 import shlex
+from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -94,7 +95,18 @@ def config(options: Options) -> int:
                 for name, each in found.items()
             }
         data |= {section: found} if found else {}
-    return _show(options, data | _services_and_jobs(project))
+    data |= {"x-warren": project.extension} if project.extension else {}
+    data |= _services_and_jobs(project)
+    return _show(options, data if options.output == "json" else _escaped(data))
+
+
+def _escaped(value: Any) -> Any:
+    """Doubles each `$` in the values, so that the output can be read as a Compose file again."""
+    if isinstance(value, Mapping):
+        return {key: _escaped(each) for key, each in value.items()}
+    if isinstance(value, list | tuple):
+        return list(map(_escaped, value))
+    return value.replace("$", "$$") if isinstance(value, str) else value
 
 
 def _names(project: "Project", listed: str) -> list[str]:
