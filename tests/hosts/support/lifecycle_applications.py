@@ -239,7 +239,9 @@ class ComposeProject(Application):
         """Also runs a one-off job beside each service first, as for a migration."""
         compose = ("compose", "-f", str(self.file))
         for program in self.programs:
-            self.cluster.warren(*compose, "run", "-T", "--entrypoint", "true", program.name)
+            self.cluster.warren(
+                *compose, "run", "-T", "--entrypoint", "sh", program.name, "-c", ":"
+            )
             self.cluster.warren(*compose, "up", "--remove-orphans", program.name)
 
     def down(self) -> None:
