@@ -9,11 +9,14 @@ import shlex
 import shutil
 import subprocess
 from collections.abc import Iterator
+from contextlib import suppress
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
 import yaml
 from warren.core.placement.condition_filters import is_starting
+from warren.model.errors import WarrenError
 
 from tests.contract.support.image_blobs import Blobs
 from tests.harness import ROOT
@@ -221,8 +224,14 @@ def wait_for_data(name: str) -> None:
 
 
 def rows(name: str) -> str:
-    with CLUSTER.client() as client:
-        wait_until(lambda: client.get_service(name).status.converged, seconds=120)
+    def runs() -> bool:
+        # Just after a reboot, the status is still that of the task from before.
+        with suppress(WarrenError), CLUSTER.client() as client:
+            done = client.execute(name, ("/busybox", "true"), timeout=timedelta(seconds=30))
+            return done.exit_code == 0 and client.get_service(name).status.converged
+        return False
+
+    wait_until(runs, seconds=120)
     return shell(f"{WARREN} exec -n {name} -- /busybox cat /d/rows").strip()
 
 
