@@ -50,12 +50,14 @@ class Tool:
         if self.name == "docker":
             arguments = ("save", "--output", "image", reference)
         elif self._is_list(reference):
+            listed = re.findall(r"sha256:\w+", self.run("manifest", "inspect", reference).stdout)
+            has_check = any(self._has_check(f"{reference}@{digest}") for digest in listed)
             arguments = (
                 "manifest",
                 "push",
                 "--all",
                 "--format",
-                "oci",
+                "v2s2" if has_check else "oci",
                 "--quiet",
                 "--remove-signatures",
                 reference,

@@ -30,3 +30,16 @@ class TestBuildah(builder_contract.FullBuilderContract):
         with open_image("both:1") as by_name, open_image(str(archive)) as by_path:
             assert by_name.architectures == by_path.architectures == ("amd64", "arm64")
             assert by_name.root == by_path.root
+
+    @pytest.mark.parametrize("platforms", ["linux/amd64,linux/arm64", "linux/s390x,linux/ppc64le"])
+    def test_a_manifest_list_keeps_its_health_check(self, tool, tmp_path, platforms):
+        dockerfile = 'FROM scratch\nCOPY . /\nHEALTHCHECK CMD ["/check"]\n'
+        directory = write_files(tmp_path / "app", {"Dockerfile": dockerfile})
+        options = ("--format=docker", f"--platform={platforms}", "--manifest=both:1")
+        assert tool.succeeds("build", *options, str(directory))
+
+        with open_image("both:1") as image:
+            blobs = [b"".join(image.read(each.digest)) for each in image.blobs]
+
+        assert len(image.architectures) == sum(b'"Healthcheck"' in each for each in blobs) == 2
+        assert image.settings.test == ("CMD", "/check")
