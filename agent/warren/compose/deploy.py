@@ -175,7 +175,7 @@ def apply(
     This does not wait for the last wave. Raises WaitFailed if a service of an earlier wave does not
     meet its condition.
     """
-    side_effects.apply(client, converted.selection, planned)
+    begin = partial(side_effects.apply, client, converted.selection, planned)
     names = [each.spec.name for each in declaration.services]
     order = waves.waves(names, converted.dependencies)
     awaited = waves.required_conditions(converted.dependencies)
@@ -187,7 +187,7 @@ def apply(
                 wait_for_condition(client, each, condition, timeout, on_service, on_rollout)
 
     if not planned.changed:
-        result = client.apply_declaration(declaration, ownership)
+        result = begin(declaration, ownership)
         for wave in order:
             result = start_exited(client, converted, result, wave)
             wait_for((each for each in result.services if each.changed), wave)
@@ -202,13 +202,11 @@ def apply(
         return side_effects.added_to(_with_volumes(result, created), converted.selection)
 
     if len(order) < 2:
-        result = client.apply_declaration(declaration, ownership)
-        return completed(start_exited(client, converted, result, names))
+        return completed(start_exited(client, converted, begin(declaration, ownership), names))
     deployed = set(order[0])
     released = handovers.releases(planned.services, deployed)
     first = _first_wave(declaration, planned, deployed, released)
-    result = client.apply_declaration(first, ownership)
-    applied = [start_exited(client, converted, result, order[0])]
+    applied = [start_exited(client, converted, begin(first, ownership), order[0])]
     for before, wave in pairwise(order):
         wait_for(applied[-1].services, before)
         deployed.update(wave)
@@ -241,8 +239,7 @@ def with_starts(
     client: Client, converted: ConvertedProject, planned: DeclarationApplied
 ) -> DeclarationApplied:
     """Adds the starts and restarts of `apply` to the result of a dry run, and checks them."""
-    side_effects.check(converted.selection, planned)
-    side_effects.apply(client, converted.selection, planned, dry_run=True)
+    side_effects.check(client, converted.selection, planned)
     planned = side_effects.added_to(planned, converted.selection)
     names = [each["name"] for each in converted.sections["services"]]
     return start_exited(client, converted, planned, names, dry_run=True)

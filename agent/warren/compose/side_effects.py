@@ -1,16 +1,17 @@
-"""Makes the changes of a `Selection` that are not part of its declaration."""
+"""Makes the changes of a `Selection` that its manifests do not have."""
 
 from warren.client import Client, declarations, stops
 from warren.client.answers import DeclarationApplied
 from warren.compose.converting.projects import Selection
+from warren.model.declarations import Declaration, Declared, Ownership
 from warren.model.errors import FailedPrecondition
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import replace
 from warren.model.services import ServiceSpec
 
 
-def check(selection: Selection, planned: DeclarationApplied) -> None:
-    """Raises FailedPrecondition if a partial deployment would replace tasks that it must keep."""
+def check(client: Client, selection: Selection, planned: DeclarationApplied) -> None:
+    """Raises an error if a change is refused, or if it would replace tasks that must be kept."""
     updated = {each.after.name for each in planned.services} - selection.kept
     for each in declarations.outcomes(planned) if selection.is_partial else ():
         if others := ", ".join(sorted(set(each.rollouts) - updated)):
@@ -18,21 +19,40 @@ def check(selection: Selection, planned: DeclarationApplied) -> None:
                 f"{each} has changed, which would also replace the tasks of {others}: deploy "
                 "these services too"
             )
+    stops.set_timeouts(client, _ending(selection, planned), selection.stop_timeout, dry_run=True)
+    for name, callers in selection.allow_from.items():
+        spec = ServiceSpec(name=name, image="", allow_from=callers)
+        client.apply_service(spec, ("allow_from",), dry_run=True)
 
 
 def apply(
-    client: Client, selection: Selection, planned: DeclarationApplied, *, dry_run: bool = False
-) -> None:
-    """Sets the stop timeouts, and admits the new callers."""
-    stops.set_timeouts(client, _ending(selection, planned), selection.stop_timeout, dry_run=dry_run)
+    client: Client,
+    selection: Selection,
+    planned: DeclarationApplied,
+    declaration: Declaration,
+    ownership: Ownership,
+) -> DeclarationApplied:
+    """Sets the stop timeouts, and applies the declaration with the new callers in one transaction.
+
+    The result has only the declaration's own services, so that no other is started or awaited.
+    """
+    stops.set_timeouts(client, _ending(selection, planned), selection.stop_timeout)
+    services = {each.spec.name: each for each in declaration.services}
+    others = selection.allow_from.keys() - services
     for name, callers in selection.allow_from.items():
-        spec = ServiceSpec(name=name, image="", allow_from=callers)
-        client.apply_service(spec, ("allow_from",), dry_run=dry_run)
+        own = services.get(name, Declared(spec=ServiceSpec(name=name, image=""), fields=("name",)))
+        spec = replace(own.spec, allow_from=callers)
+        services[name] = replace(own, spec=spec, fields=(*own.fields, "allow_from"))
+    declaration = replace(declaration, services=tuple(services.values()))
+    applied = client.apply_declaration(declaration, ownership)
+    own_results = (each for each in applied.services if each.after.name not in others)
+    return replace(applied, services=tuple(own_results))
 
 
 def added_to(applied: DeclarationApplied, selection: Selection) -> DeclarationApplied:
     """Returns the result of the declaration with the changes of `apply`."""
-    kept = {ObjectKey(kind=ObjectKind.SERVICE, name=name) for name in selection.kept}
+    names = selection.kept.union(selection.allow_from)
+    kept = {ObjectKey(kind=ObjectKind.SERVICE, name=name) for name in names}
     return replace(
         applied,
         changed=applied.changed or bool(selection.allow_from),

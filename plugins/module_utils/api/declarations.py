@@ -101,15 +101,15 @@ def application_declaration(
     """Returns an application's declaration with pruning enabled. With no project, all is pruned."""
     sections = projects[0].sections_with_defaults if projects else {}
     mask_secrets(module, sections)
-    # An older release of the package has no partial deployments.
-    is_partial = any(each.selection.is_partial for each in projects if hasattr(each, "selection"))
     ownership = declarations.Ownership(
         owner=owner,
-        prune=not is_partial,
-        prune_volumes=module.params["prune_volumes"] and not is_partial,
+        prune=True,
+        prune_volumes=module.params["prune_volumes"],
         allow_empty=not projects,
         take_over=module.params["take_over"],
     )
+    if projects and hasattr(projects[0], "selection"):  # An older package deploys only all of it.
+        ownership = projects[0].selection.limited(ownership)
     return declarations.parse(sections, declaration_files.read), ownership
 
 

@@ -264,9 +264,14 @@ SCENARIOS = (
               web: {image: $REGISTRY/plain}
               first: {image: $REGISTRY/plain}
               second: {image: $REGISTRY/plain}
+              third: {image: $REGISTRY/plain}
             """,
         steps=(
             Step("up"),
+            Step(
+                "sed -i /third/d compose.yaml; up --remove-orphans web",
+                {"third": None, "first": "kept"},
+            ),
             Step("sed -i /first/d compose.yaml; up --remove-orphans", {"first": None}),
             Step("sed -i /second/d compose.yaml; up web", {"second": "kept"}),
             Step("up", {"second": Differs(row="Orphans", docker="kept", warren=None)}),

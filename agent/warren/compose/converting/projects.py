@@ -5,7 +5,7 @@ the diagnostics, and must not apply anything if there are errors.
 """
 
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from datetime import timedelta
 
 from warren.compose.converting import (
@@ -37,7 +37,7 @@ from warren.compose.converting.proxies.ingress import Ingress
 from warren.compose.converting.scopes import ComposeService, Manifest, ProjectScope, merged
 from warren.compose.converting.waves import Conditions, waves
 from warren.compose.project import ImageLookup, Note, Project
-from warren.model.declarations import Sections
+from warren.model.declarations import Ownership, Sections
 from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
 from warren.model.provenance import ObjectKey
@@ -63,6 +63,11 @@ class Selection:
     allow_from: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The new `allow_from` of the services that must admit a selected one."""
     stop_timeout: timedelta | None = None
+
+    def limited(self, ownership: Ownership) -> Ownership:
+        """Returns the options of a declaration that prunes no more than this selection may."""
+        volumes = ownership.prune_volumes and self.prunes
+        return replace(ownership, prune=self.prunes, prune_volumes=volumes, spare=self.spared)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

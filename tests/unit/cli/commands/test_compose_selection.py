@@ -7,6 +7,7 @@ from unittest import mock
 
 import pytest
 from warren.client import Client
+from warren.compose import selections
 from warren.model.errors import FailedPrecondition
 
 from tests.harness.in_memory.manager import InMemoryManager
@@ -90,6 +91,55 @@ def test_remove_orphans_spares_the_services_of_other_profiles(
         ["db", "debug", "web"],
     )
     assert "shop-debug" in manager.state.services["shop-db"].spec.allow_from
+
+
+@pytest.mark.parametrize("words", [["new"], ["new", "--no-recreate"], ["--no-recreate"]])
+def test_a_deployment_that_fails_admits_no_new_caller(
+    warren: Run, manager: InMemoryManager, words: list[str]
+) -> None:
+    deploy(warren, manager)
+    write(new={"image": "a:1"})
+    before = manager.state.services["shop-db"].spec
+    apply = Client.apply_declaration
+
+    def only_dry_runs(client, *arguments, dry_run=False, **options):
+        if not dry_run:
+            raise FailedPrecondition("another write came first")
+        return apply(client, *arguments, dry_run=True, **options)
+
+    with mock.patch.object(Client, "apply_declaration", only_dry_runs):
+        ran = warren("compose", "up", "-d", *words)
+
+    assert (ran.code, manager.state.services["shop-db"].spec) == (1, before)
+
+
+def test_a_stopped_service_admits_a_new_caller_and_stays_stopped(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    deploy(warren, manager, cache={"image": "a:1"})
+    warren("compose", "stop", "cache")
+    write(cache={"image": "a:2"}, new={"image": "a:1"})
+
+    printed = up(warren, manager, "new")
+
+    assert "shop-new" in manager.state.services["shop-cache"].spec.allow_from
+    assert (images(manager)["cache"], stopped(manager)) == ("a:1", ["shop-cache"])
+    assert "no longer declared" not in printed
+
+
+def test_older_managers_prune_nothing_while_a_profile_is_disabled(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    debug = {"image": "a:1", "profiles": ["tools"]}
+    deploy(warren, manager, old={"image": "a:1"}, debug=debug)
+    up(warren, manager, "debug")
+    write(debug=debug)
+
+    with mock.patch.object(selections, "_SPARE_SINCE", 1_000_000):
+        printed = up(warren, manager)
+
+    assert sorted(images(manager)) == ["db", "debug", "old", "web"]
+    assert "Nothing else is removed either" in printed
 
 
 def test_a_changed_file_that_another_service_mounts_is_refused(

@@ -76,12 +76,8 @@ def up(options: Options) -> int:
         )
         converted = conversion.report_notes(selections.select(client, converted, project, choices))
         declaration = declarations.parse(converted.sections_with_defaults, declaration_files.read)
-        ownership = declarations.Ownership(
-            owner=converted.name,
-            prune=converted.selection.prunes,
-            spare=converted.selection.spared,
-            take_over=options.take_over,
-        )
+        ownership = declarations.Ownership(owner=converted.name, take_over=options.take_over)
+        ownership = converted.selection.limited(ownership)
         options.owner = converted.name
         if options.no_build:
             declaration = builds.reuse(client, declaration, ownership)
