@@ -36,7 +36,7 @@ table ip slow_move {
 }
 END"""
 SPEED_UP = "nft delete table ip slow_move 2>/dev/null || true"
-TRANSFER_UNIT = "$(systemctl list-units --plain 'run-*.service' | awk '/Warren volume/ {print $1}')"
+TRANSFER_UNIT = "$(systemctl list-units --plain --no-legend 'warren-run-*' | cut -d ' ' -f 1)"
 
 
 @pytest.fixture(scope="module")
