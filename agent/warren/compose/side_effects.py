@@ -1,10 +1,12 @@
 """Makes the changes of a `Selection` that its manifests do not have."""
 
+from contextlib import suppress
+
 from warren.client import Client, declarations, stops
 from warren.client.answers import DeclarationApplied
 from warren.compose.converting.projects import Selection
 from warren.model.declarations import Declaration, Declared, Ownership
-from warren.model.errors import FailedPrecondition
+from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import replace
 from warren.model.services import ServiceSpec
@@ -36,7 +38,6 @@ def apply(
 
     The result has only the declaration's own services, so that no other is started or awaited.
     """
-    stops.set_timeouts(client, _ending(selection, planned), selection.stop_timeout)
     services = {each.spec.name: each for each in declaration.services}
     others = selection.allow_from.keys() - services
     for name, callers in selection.allow_from.items():
@@ -44,7 +45,16 @@ def apply(
         spec = replace(own.spec, allow_from=callers)
         services[name] = replace(own, spec=spec, fields=(*own.fields, "allow_from"))
     declaration = replace(declaration, services=tuple(services.values()))
-    applied = client.apply_declaration(declaration, ownership)
+    ending = _ending(selection, planned) if selection.stop_timeout is not None else []
+    try:
+        stops.set_timeouts(client, ending, selection.stop_timeout)
+        applied = client.apply_declaration(declaration, ownership)
+    except WarrenError:
+        for name in ending:  # These tasks keep running, and a short timeout could cost them data.
+            with suppress(WarrenError):
+                spec = client.get_service(name).service.spec
+                client.set_stop_timeout(name, spec.stop_grace_period)
+        raise
     own_results = (each for each in applied.services if each.after.name not in others)
     return replace(applied, services=tuple(own_results))
 

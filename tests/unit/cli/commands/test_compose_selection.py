@@ -31,6 +31,19 @@ def up(warren: Run, manager: InMemoryManager, *words: str) -> str:
     return ran.out + ran.err
 
 
+def refused_up(warren, *words):
+    """Runs an `up` whose declaration passes the dry run, and is then refused."""
+    apply = Client.apply_declaration
+
+    def only_dry_runs(client, *arguments, dry_run=False, **options):
+        if not dry_run:
+            raise FailedPrecondition("another write came first")
+        return apply(client, *arguments, dry_run=True, **options)
+
+    with mock.patch.object(Client, "apply_declaration", only_dry_runs):
+        return warren("compose", "up", "-d", *words)
+
+
 def images(manager: InMemoryManager) -> dict[str, str]:
     services = (each for each in manager.state.services.values() if not each.removing)
     return {each.spec.name.removeprefix("shop-"): each.spec.image for each in services}
@@ -100,17 +113,24 @@ def test_a_deployment_that_fails_admits_no_new_caller(
     deploy(warren, manager)
     write(new={"image": "a:1"})
     before = manager.state.services["shop-db"].spec
-    apply = Client.apply_declaration
 
-    def only_dry_runs(client, *arguments, dry_run=False, **options):
-        if not dry_run:
-            raise FailedPrecondition("another write came first")
-        return apply(client, *arguments, dry_run=True, **options)
-
-    with mock.patch.object(Client, "apply_declaration", only_dry_runs):
-        ran = warren("compose", "up", "-d", *words)
+    ran = refused_up(warren, *words)
 
     assert (ran.code, manager.state.services["shop-db"].spec) == (1, before)
+
+
+def test_a_refused_deployment_leaves_no_stop_timeout(warren, manager):
+    def periods():
+        return {t.id: t.template.stop_grace_period for t in manager.state.tasks.values()}
+
+    deploy(warren, manager, old={"image": "a:1", "stop_grace_period": "1m"})
+    write(db={"image": "db:2"})
+    before = periods()
+
+    ran = refused_up(warren, "-t", "0")
+
+    assert "another write came first" in ran.err
+    assert periods() == before
 
 
 def test_a_stopped_service_admits_a_new_caller_and_stays_stopped(
