@@ -36,3 +36,23 @@ def test_the_daemons_and_the_cli_load_no_library_of_an_unused_extension() -> Non
     done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=False)
 
     assert (done.returncode, done.stdout) == (0, "[]\n"), done.stderr
+
+
+WITHOUT_LIBRARIES = """
+import importlib, pkgutil, sys
+
+sys.modules.update(cel_expr_python=None, jsonschema_rs=None)  # Importing them now fails.
+for package in map(importlib.import_module, sys.argv[1:]):
+    for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
+        importlib.import_module(module.name)
+"""
+
+
+def test_the_worker_and_the_cli_need_no_library_that_only_managers_have() -> None:
+    """The import contracts in `pyproject.toml` also cover the imports inside functions."""
+    packages = ("warren.worker", "warren.cli", "warren.client", "warren.bootstrap")
+    command = [sys.executable, "-c", WITHOUT_LIBRARIES, *packages]
+
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+
+    assert done.returncode == 0, done.stderr

@@ -15,7 +15,7 @@ from warren.core.custom_resources import costs, patterns, schemas
 from warren.core.custom_resources.costs import Use
 from warren.model import json_objects
 from warren.model.custom_resources import DEFINITIONS_MAX
-from warren.model.errors import InvalidInput
+from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.json_objects import brief, join
 
 _MESSAGE_MAX = 200
@@ -29,7 +29,11 @@ _LARGE_PATTERN = "largePattern"
 
 def library() -> Any:
     """Imports the library. The first call reads files, so the manager makes it in a thread."""
-    return importlib.import_module("jsonschema_rs")
+    try:
+        return importlib.import_module("jsonschema_rs")
+    except ImportError as error:
+        message = f"custom resources need jsonschema-rs, which the leader cannot load: {error}"
+        raise FailedPrecondition(message) from error
 
 
 class SpecValidator:

@@ -7,7 +7,7 @@ import pytest
 import yaml
 from warren.core.custom_resources.validators import SpecValidator
 from warren.model import json_objects
-from warren.model.errors import InvalidInput
+from warren.model.errors import FailedPrecondition, InvalidInput
 
 DATABASE = r"""
 type: object
@@ -214,3 +214,10 @@ def test_a_manager_does_not_load_the_library_by_itself() -> None:
     code = "import sys, warren.manager.main; sys.exit('jsonschema_rs' in sys.modules)"
 
     assert subprocess.run((sys.executable, "-c", code), check=False).returncode == 0
+
+
+def test_a_missing_library_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "jsonschema_rs", None)
+
+    with pytest.raises(FailedPrecondition, match="custom resources need jsonschema-rs"):
+        problem({"title": "not cached"}, {})
