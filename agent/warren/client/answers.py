@@ -4,7 +4,7 @@ Their fields are matched by name with those of the protobuf messages.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from warren.model.admission import AdmissionPolicyApplied
 from warren.model.clusters import ClusterSpec
@@ -14,6 +14,7 @@ from warren.model.imports import ImportApplied
 from warren.model.leases import LeaseView
 from warren.model.nodes import NodeSpec, PinnedService
 from warren.model.provenance import ManifestKeys, Provenance
+from warren.model.records import dataclass
 from warren.model.route_views import RouteApplied
 from warren.model.views import Change, ConfigApplied, SecretApplied, ServiceApplied, VolumeApplied
 from warren.model.views import LogLine as LogLine

@@ -5,12 +5,12 @@ is the service `shop-db`, or the sidecar `db` of another service of the stack.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
 
 from warren.compose.converting import names
 from warren.compose.project import Project
 from warren.model import containers
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
+from warren.model.records import dataclass
 from warren.model.tasks import Task, TaskState
 from warren.model.views import ServiceView
 from warren.reports.stack_reports import Stack

@@ -6,7 +6,7 @@ services that use it.
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import field, fields, replace
 from typing import Any, TypeVar
 
 from warren.compose.converting import names
@@ -15,6 +15,7 @@ from warren.model import containers, slot_templates
 from warren.model.declarations import Declaration, Declared
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.model.jobs import ONE_OFF_LABEL, JobPolicy, LostAction, OneOff
+from warren.model.records import dataclass
 from warren.model.secrets import ConfigReference, FileKind, SecretReference
 from warren.model.services import RestartPolicy, ServiceSpec, TaskTemplate, with_template
 from warren.model.views import ServiceView

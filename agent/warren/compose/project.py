@@ -2,10 +2,11 @@
 
 import posixpath
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any
 
 from warren.model.image_settings import ImageSettings
+from warren.model.records import dataclass
 
 TRIGGERS = "x-warren-triggers"
 """The key that marks a top-level job among the services, and holds its triggers."""

@@ -5,7 +5,7 @@ admit the deployed services in `allow_from`, as their networks require.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from datetime import timedelta
 from enum import Enum
 from typing import Any
@@ -20,6 +20,7 @@ from warren.compose.project import Note, Project
 from warren.model import kinds
 from warren.model.errors import InvalidInput, NotFound
 from warren.model.provenance import ObjectKey
+from warren.model.records import dataclass
 from warren.model.services import ServiceSpec
 from warren.model.views import ServiceView
 from warren.reports.stack_reports import owner_of

@@ -1,7 +1,6 @@
 """Defines user credentials. Node certificates are not covered here."""
 
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from enum import Enum
 from typing import Annotated
@@ -9,6 +8,7 @@ from typing import Annotated
 from warren.model import units
 from warren.model.constraints import DNS_LABEL, Pattern
 from warren.model.errors import InvalidInput
+from warren.model.records import dataclass
 from warren.model.services import Secret
 
 USER_NAME = Pattern(

@@ -6,7 +6,6 @@ never need to agree on the result.
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum
 from typing import Annotated
@@ -14,6 +13,7 @@ from typing import Annotated
 from warren.model.constraints import DNS_LABEL, ONE_LINE, ONE_OR_MORE, MaxSize
 from warren.model.custom_resources import CustomResourceSpec
 from warren.model.provenance import Provenance
+from warren.model.records import dataclass
 from warren.model.routes import NamedRoute
 from warren.model.services import ServiceSpec
 from warren.model.views import Change

@@ -5,7 +5,7 @@ worker stores it on disk.
 """
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, field
 from datetime import timedelta
 
 from warren.model.catalogs import ExportedPort
@@ -15,6 +15,7 @@ from warren.model.links import BorderTable
 from warren.model.nodes import NodeMesh, NodeRole
 from warren.model.proxies import MtlsMode, TrafficPolicy
 from warren.model.pushed_images import ImageSource
+from warren.model.records import dataclass
 from warren.model.services import Affinity, Port
 from warren.model.tasks import Task
 from warren.model.volumes import Volume

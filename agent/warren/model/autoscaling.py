@@ -4,12 +4,12 @@ The autoscaler is the writer of an autoscaled service's `replicas`. Its last ste
 service. Its measurements exist only in the leader's memory. The logic is in `core/autoscaling/`.
 """
 
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Annotated
 
 from warren.model.constraints import MaxSize, NotEmpty, Pattern, Range
 from warren.model.field_docs import FieldDoc
+from warren.model.records import dataclass
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

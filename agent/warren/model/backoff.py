@@ -4,8 +4,10 @@ Every retry loop in the daemons uses this module, most of them through `retrying
 waiting.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import timedelta
+
+from warren.model.records import dataclass
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

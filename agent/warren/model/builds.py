@@ -7,12 +7,13 @@ replaces it with the digest of an image that it has built or found in the cluste
 import posixpath
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Annotated, Any
 
 from warren.model import manifest
 from warren.model.constraints import ONE_LINE, NotEmpty, Pattern
 from warren.model.errors import InvalidInput
+from warren.model.records import dataclass
 from warren.model.services import Bytes, Secret
 
 KEY = "build"

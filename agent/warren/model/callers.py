@@ -4,8 +4,7 @@
 `drivers/firewall/guard.py` enforces them.
 """
 
-from dataclasses import dataclass
-
+from warren.model.records import dataclass
 from warren.model.services import Protocol
 
 

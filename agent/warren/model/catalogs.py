@@ -4,9 +4,8 @@ A cluster always sends its whole catalog, so a receiver removes something only w
 valid catalog omits it. A catalog names no task, and therefore does not change during a rollout.
 """
 
-from dataclasses import dataclass
-
 from warren.model.links import BorderNode
+from warren.model.records import dataclass
 from warren.model.secrets import FileKind
 from warren.model.services import Protocol
 

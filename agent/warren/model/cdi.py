@@ -4,7 +4,7 @@ A spec says what a container needs in order to use a device. These values never 
 they have no protobuf messages.
 """
 
-from dataclasses import dataclass
+from warren.model.records import dataclass
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

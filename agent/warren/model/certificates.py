@@ -5,13 +5,14 @@ renewal is a new version. The types here hold its public metadata: hosts, validi
 """
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime
 from enum import Enum
 from typing import Annotated
 
 from warren.model.constraints import ABSOLUTE_PATH, DNS_LABEL, ONE_LINE, OrNothing, Pattern
 from warren.model.field_docs import FieldDoc
+from warren.model.records import dataclass
 from warren.model.secrets import SecretVersion
 from warren.model.web_addresses import ANY_HOST
 

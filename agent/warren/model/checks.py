@@ -4,11 +4,12 @@ A worker runs a `HealthCheck` against its own tasks, and a manager runs the chec
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import timedelta
 from typing import Annotated
 
 from warren.model.constraints import Pattern, Range
+from warren.model.records import dataclass
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

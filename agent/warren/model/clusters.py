@@ -1,7 +1,7 @@
 """Defines the cluster's identity, settings, CA and join tokens."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from enum import Enum
 from ipaddress import IPv4Network
@@ -22,6 +22,7 @@ from warren.model.ingress_settings import IngressSettings
 from warren.model.links import DEFAULT_BORDER_PORT, DEFAULT_LINK_NETWORK
 from warren.model.nodes import NodeRole
 from warren.model.provenance import Provenance
+from warren.model.records import dataclass
 from warren.model.services import Secret
 
 _IDENTITY_LIFETIMES = DurationRange(timedelta(seconds=30), timedelta(days=365))

@@ -1,9 +1,10 @@
 """Defines node conditions, which report whether each subsystem of a node works, and why not."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum
+
+from warren.model.records import dataclass
 
 
 class Subsystem(Enum):

@@ -6,11 +6,11 @@ API requests.
 """
 
 import re
-from dataclasses import dataclass
 from datetime import timedelta
 from ipaddress import IPv4Address, IPv4Network, ip_address, ip_network
 
 from warren.model import capabilities, image_names, signals, sysctls, web_addresses
+from warren.model.records import dataclass
 from warren.model.units import format_duration
 
 _ACCOUNT_MAX = 2**32 - 2

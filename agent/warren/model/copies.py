@@ -4,8 +4,9 @@ Files are transferred as a tar archive. The sender packs it and the receiver unp
 same code on a node and on the user's machine (`warren.copying`).
 """
 
-from dataclasses import dataclass
 from enum import Enum
+
+from warren.model.records import dataclass
 
 CONTENTS = "."
 """The name of an archive that holds the contents of a directory, not the directory itself."""

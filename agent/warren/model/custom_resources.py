@@ -4,7 +4,6 @@ Users write an object's spec, and its controller writes the status. The cluster 
 never acts on their contents.
 """
 
-from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated
 
@@ -13,6 +12,7 @@ from warren.model.constraints import DNS_LABEL, Pattern, Range
 from warren.model.errors import InvalidInput
 from warren.model.json_objects import JsonObject
 from warren.model.provenance import Provenance
+from warren.model.records import dataclass
 from warren.model.views import Change
 
 DEFINITIONS_MAX = 100

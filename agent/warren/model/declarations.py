@@ -8,7 +8,7 @@ import base64
 import binascii
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import fields
 from typing import Annotated, Any, Generic, TypeVar
 
 from warren.model import builds, kinds, manifest, update_overrides
@@ -22,6 +22,7 @@ from warren.model.imports import ImportSpec
 from warren.model.kinds import Kind
 from warren.model.nodes import NodeSpec
 from warren.model.provenance import ObjectKey
+from warren.model.records import dataclass
 from warren.model.routes import NamedRoute
 from warren.model.secrets import ConfigSpec, PeerNames, SecretSpec
 from warren.model.services import Secret, ServiceSpec

@@ -4,12 +4,12 @@ The conditions have the same names as in Compose. `core/placement/dependencies.p
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from enum import Enum
 from typing import Annotated
 
 from warren.model.constraints import DNS_LABEL
 from warren.model.field_docs import FieldDoc
+from warren.model.records import dataclass
 
 DEPENDENCIES_MAX = 64
 

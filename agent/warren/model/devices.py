@@ -4,9 +4,8 @@ Devices are grouped by their CDI kind, such as `nvidia.com/gpu`. The scheduler o
 the node chooses which ones a task gets (`core/tasks/devices.py`).
 """
 
-from dataclasses import dataclass
-
 from warren.model.constraints import Pattern
+from warren.model.records import dataclass
 
 GPU_KIND = "nvidia.com/gpu"
 """The kind that `gpus` is short for."""

@@ -5,9 +5,10 @@ that the ingress proxy can start after a reboot without reaching a manager.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime
 
+from warren.model.records import dataclass
 from warren.model.routes import Route
 
 

@@ -1,8 +1,9 @@
 """Defines cluster events. They are informational: no control loop depends on them."""
 
-from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum
+
+from warren.model.records import dataclass
 
 
 class EventKind(Enum):

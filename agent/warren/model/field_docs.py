@@ -9,7 +9,7 @@ docs/deploy/services.md. Older fields are documented by hand, and
 
 import types
 from collections.abc import Mapping
-from dataclasses import MISSING, dataclass, fields, is_dataclass
+from dataclasses import MISSING, fields, is_dataclass
 from datetime import timedelta
 from enum import Enum
 from functools import cache
@@ -17,6 +17,7 @@ from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
 
 from warren.model import units
 from warren.model.constraints import Range
+from warren.model.records import dataclass
 
 
 @dataclass(frozen=True, slots=True)

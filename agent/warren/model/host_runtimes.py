@@ -1,8 +1,9 @@
 """Defines the host runtime: the programs that the agent runs on, and where they come from."""
 
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum
+
+from warren.model.records import dataclass
 
 AGE_MAX = timedelta(days=60)
 """The age after which a portable runtime should be refreshed. The alert rule and the dashboard use

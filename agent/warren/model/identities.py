@@ -4,12 +4,13 @@ A certificate is a SPIFFE X509-SVID. The identity CA signs it, never the cluster
 service's DNS names could otherwise match those of the managers.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime
 from typing import Annotated
 
 from warren.model.constraints import OrNothing, Pattern, Range, Signal
 from warren.model.field_docs import FieldDoc, Switch
+from warren.model.records import dataclass
 
 DIRECTORY = "/run/warren/identity"
 """The directory in which a container finds `cert.pem`, `key.pem` and `ca.pem`."""

@@ -4,10 +4,11 @@ The log stores the CA and nothing else. A worker sends the public key of a task 
 the certificate back, and reports which certificates its tasks are using.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from enum import Enum
 
+from warren.model.records import dataclass
 from warren.model.services import Secret
 
 DEFAULT_LIFETIME = timedelta(days=7)

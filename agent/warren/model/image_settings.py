@@ -1,9 +1,10 @@
 """Defines the settings of an image that Docker applies, but containerd does not."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
+
+from warren.model.records import dataclass
 
 TEXT_MAX = 32 * 1024
 """The maximum length of the check's command and the ports together. They are stored in the log."""

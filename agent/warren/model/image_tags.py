@@ -5,11 +5,11 @@ when it is first used, and again only by a pull. A record outlives the stack's s
 `down` and `up` do not change the version of a database.
 """
 
-from dataclasses import dataclass
 from datetime import datetime
 
 from warren.model.image_names import full_name
 from warren.model.image_settings import ImageSettings
+from warren.model.records import dataclass
 
 TAGS_MAX = 5000
 """The number of records in a cluster. The oldest are dropped, and restored from their services."""

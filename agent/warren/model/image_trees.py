@@ -9,12 +9,12 @@ import json
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
 from warren.model.errors import InvalidInput
 from warren.model.pushed_images import ImageBlob
+from warren.model.records import dataclass
 
 DIGEST = re.compile(r"sha256:[0-9a-f]{64}")
 DOCUMENT_BYTES_MAX = 4 * 2**20

@@ -1,8 +1,7 @@
 """Defines the types that describe images on nodes and in registries, and their disk space."""
 
-from dataclasses import dataclass
-
 from warren.model.image_settings import ImageSettings
+from warren.model.records import dataclass
 
 NO_RESPONSE = "cannot inspect image"
 """The start of a worker's error if the registry sent no usable response, not even a refusal."""

@@ -4,12 +4,12 @@ An import has its own virtual IP, unless a local service has the same name. It t
 service's virtual IP and `allow_from`, and gets its connections when the service has no ready task.
 """
 
-from dataclasses import dataclass
 from datetime import datetime
 from typing import Annotated
 
 from warren.model.constraints import DNS_LABEL, ONE_OR_MORE, STACK, Alias, Caller, OrNothing, Range
 from warren.model.provenance import Provenance
+from warren.model.records import dataclass
 from warren.model.views import Change
 
 

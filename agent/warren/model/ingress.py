@@ -5,13 +5,14 @@ everything else is updated at run time.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime
 from enum import Enum
 
 from warren.model.assignments import PinnedSources
 from warren.model.edges import EdgeRoute
 from warren.model.ingress_settings import IngressSettings
+from warren.model.records import dataclass
 from warren.model.routes import RouteProtocol, RouteTls
 
 NEW = ":new"

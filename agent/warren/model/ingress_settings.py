@@ -1,11 +1,12 @@
 """Defines the ingress settings that apply to all routes of a cluster."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Annotated
 
 from warren.model.constraints import Network, Pattern
 from warren.model.field_docs import FieldDoc
+from warren.model.records import dataclass
 from warren.model.routes import ErrorPage
 from warren.model.units import Bytes
 

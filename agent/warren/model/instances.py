@@ -4,9 +4,10 @@ The drivers find instances by their labels, and `core/tasks/lifecycle.py` uses t
 next step. They never leave the host, so they have no protobuf message.
 """
 
-from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum
+
+from warren.model.records import dataclass
 
 
 class InstanceState(Enum):

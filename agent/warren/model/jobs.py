@@ -4,13 +4,13 @@ Run records are in `model/services.py`, with their service. A `Calendar` tracks 
 starts. The logic is in `core/jobs/`.
 """
 
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
 
 from warren.model.constraints import DNS_LABEL, ONE_LINE, Range
 from warren.model.field_docs import FieldDoc
+from warren.model.records import dataclass
 
 ONE_OFF_LABEL = "warren.one-off"
 """The label of a secret or config that was copied for a one-off job. It names that job."""

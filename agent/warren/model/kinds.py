@@ -8,7 +8,6 @@ Everything about a kind is named after its row. For `admission-policy`, that is 
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from operator import attrgetter
 from typing import Any
 
@@ -25,6 +24,7 @@ from warren.model.nodes import NodeSpec
 from warren.model.peerings import PeeringSpec, PeeringView
 from warren.model.provenance import ObjectKind
 from warren.model.rankings import RankingSpec, RankingView
+from warren.model.records import dataclass
 from warren.model.route_views import RouteView
 from warren.model.routes import NamedRoute
 from warren.model.secrets import ConfigSpec, SecretSpec

@@ -1,11 +1,11 @@
 """Defines leases, which prevent two plays from taking hosts down at the same time."""
 
 import re
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Annotated
 
 from warren.model.constraints import DNS_LABEL
+from warren.model.records import dataclass
 
 MAINTENANCE = "maintenance"
 """The lease that playbooks take before they take a host down."""

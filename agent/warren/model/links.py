@@ -7,9 +7,11 @@ may overlap.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from enum import Enum
+
+from warren.model.records import dataclass
 
 DEFAULT_LINK_NETWORK = "10.94.0.0/15"
 DEFAULT_BORDER_PORT = 51821

@@ -8,10 +8,10 @@ are allowed. This excludes options that change the kind of mount, such as `bind`
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from ipaddress import IPv6Address
 
 from warren.model.errors import InvalidInput
+from warren.model.records import dataclass
 
 _HOST = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,252}")
 _ZONE = re.compile(r"[A-Za-z0-9_.-]*")

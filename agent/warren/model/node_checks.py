@@ -1,8 +1,9 @@
 """Defines the node check, which proves with a throwaway task that a node can run services."""
 
-from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum
+
+from warren.model.records import dataclass
 
 DEFAULT_TIMEOUT = timedelta(seconds=20)
 """The time after which a step of a check fails."""

@@ -6,11 +6,11 @@ versions keep their meaning: everything after `==` or `!=` is the literal value.
 """
 
 import re
-from dataclasses import dataclass
 from enum import Enum
 from functools import lru_cache
 
 from warren.model.nodes import NodeRole
+from warren.model.records import dataclass
 
 LABEL = "node.labels."
 VERSIONS = ("node.os_version", "node.kernel")

@@ -1,7 +1,7 @@
 """Defines nodes, the hosts of the cluster, with the data that the mesh and the scheduler need."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
@@ -20,6 +20,7 @@ from warren.model.devices import NodeDevices
 from warren.model.host_runtimes import HostRuntime
 from warren.model.protection import ProtectionPolicy
 from warren.model.provenance import Provenance
+from warren.model.records import dataclass
 from warren.model.reserved_ports import ReservedPort
 from warren.model.security import Allowances
 from warren.model.services import Bytes, Protocol

@@ -5,7 +5,7 @@ identifies the other by its cluster ID.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
@@ -13,6 +13,7 @@ from typing import Annotated
 from warren.model.catalogs import Catalog
 from warren.model.constraints import DNS_LABEL, Address
 from warren.model.links import Link, LinkReport, PeeringRole
+from warren.model.records import dataclass
 from warren.model.services import Secret
 
 

@@ -4,9 +4,10 @@
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 from enum import Enum
 from ipaddress import IPv4Network, IPv6Network, collapse_addresses, ip_network
+
+from warren.model.records import dataclass
 
 DEFAULT_NETWORKS = (
     "169.254.0.0/16",

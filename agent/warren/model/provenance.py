@@ -3,9 +3,10 @@
 `apply` records it from the caller information in a transaction.
 """
 
-from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum
+
+from warren.model.records import dataclass
 
 OWNER_MAX = 100
 """The maximum length of an owner's name, in characters."""

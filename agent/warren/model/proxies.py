@@ -4,13 +4,13 @@
 belong to the called service and change in place. The callers' proxies enforce most of the policy.
 """
 
-from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum
 from typing import Annotated
 
 from warren.model.constraints import Range
 from warren.model.field_docs import FieldDoc, Switch
+from warren.model.records import dataclass
 
 CONTAINER = "proxy"
 """The name of the sidecar that the worker adds to a task."""

@@ -6,12 +6,13 @@ has served before. `core/proxies/` computes both, and `drivers/proxy/` applies t
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 
 from warren.model.assignments import Endpoint, ImportedTraffic
 from warren.model.identities import TaskIdentity
 from warren.model.ingress import Slots
 from warren.model.proxies import ProxySettings, TrafficPolicy
+from warren.model.records import dataclass
 from warren.model.services import Port
 
 ANY_CALLER = "*"

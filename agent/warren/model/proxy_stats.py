@@ -4,7 +4,7 @@ Calls are counted by the caller's proxy, so they show what the calling applicati
 Any counter may restart from zero, for example at a reload.
 """
 
-from dataclasses import dataclass
+from warren.model.records import dataclass
 
 LATENCY_BOUNDS_MS = (1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10_000)
 """The inclusive upper bounds of the latency buckets. A last bucket holds the slower requests.

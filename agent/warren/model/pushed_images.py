@@ -4,12 +4,12 @@ The replicated state has one small record for each image. The bytes are OCI blob
 store of the nodes that hold a copy, and never enter the log.
 """
 
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum
 
 from warren.model import image_names
 from warren.model.image_settings import ImageSettings
+from warren.model.records import dataclass
 
 COPIES = 2
 """The number of nodes that hold each image, if the cluster has that many."""

@@ -5,11 +5,12 @@ no scheduling decision waits for the program that wrote it.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from typing import Annotated
 
 from warren.model.constraints import DNS_LABEL, ONE_LINE, MaxSize, NotEmpty, Range
+from warren.model.records import dataclass
 from warren.model.views import Change
 
 RANKINGS_MAX = 100

@@ -1,12 +1,17 @@
-"""Copies and compares records on hot paths, faster than the functions of `dataclasses`.
+"""Defines, copies and compares records, faster than the functions of `dataclasses`.
 
 A record is a frozen dataclass with slots, such as a model object, a command or the state.
+
+`dataclass` makes the same classes as the standard decorator, but has it generate each method on
+first use. A command imports hundreds of records and uses few, and generating the methods of all
+would be a third of its time.
 
 `replace` is twice as fast as `dataclasses.replace`. It copies slots without calling `__init__`, so
 do not use it on a dataclass with `__post_init__`. Slots that are not fields, such as the state's
 cache, are copied too.
 """
 
+import copy
 import dataclasses
 from collections.abc import Callable, Mapping
 from functools import cache
@@ -54,9 +59,74 @@ def _values_getter(kind: type) -> Callable[[Any], tuple[Any, ...]]:
     return tuple_getter(tuple(_fields(kind)))
 
 
+_NO_METHODS = {"init": False, "repr": False, "eq": False, "slots": True}
+_METHODS = {
+    "__init__": {"init": True, "frozen": True},
+    "__repr__": {"repr": True},
+    "__eq__": {"eq": True},
+    "__hash__": {"unsafe_hash": True},
+    "__getstate__": {"frozen": True},
+    "__setstate__": {"frozen": True},
+}
+"""The options with which the standard decorator generates each method of a record."""
+
+
+def _define(plain: type, options: Mapping[str, bool]) -> type:
+    """Returns the dataclass. Only a record that inherits and overrides nothing has lazy methods."""
+    if (
+        {**options, "kw_only": True} != {"frozen": True, "slots": True, "kw_only": True}
+        or plain.__bases__ != (object,)
+        or not _METHODS.keys().isdisjoint(vars(plain))
+    ):
+        return dataclasses.dataclass(plain, **options)
+    plain.__doc__ = plain.__doc__ or plain.__name__  # The default would need `__init__`.
+    kind: Any = dataclasses.dataclass(plain, kw_only=options.get("kw_only", False), **_NO_METHODS)
+    for option in ("init", "repr", "eq", "frozen"):
+        setattr(kind.__dataclass_params__, option, True)
+    for name in _METHODS:
+        setattr(kind, name, _LazyMethod(kind, name))
+    kind.__setattr__, kind.__delattr__ = _refuse_assignment, _refuse_deletion
+    return kind  # type: ignore[no-any-return]
+
+
+class _LazyMethod:
+    """Replaces itself with the method that the standard decorator generates for the same fields."""
+
+    __slots__ = ("_kind", "_name")
+
+    def __init__(self, kind: Any, name: str) -> None:
+        self._kind, self._name = kind, name
+
+    def __get__(self, record: object, owner: type | None = None) -> Any:
+        kind, fields = self._kind, self._kind.__dataclass_fields__
+        members = {name: copy.copy(field) for name, field in fields.items()}
+        members["__annotations__"] = {name: field.type for name, field in fields.items()}
+        for name in ("__module__", "__qualname__", "__doc__", "__post_init__"):
+            if hasattr(kind, name):
+                members[name] = getattr(kind, name)
+        options = _NO_METHODS | _METHODS[self._name]
+        twin: type = dataclasses.dataclass(type(kind.__name__, (), members), **options)
+        method = vars(twin)[self._name]
+        setattr(kind, self._name, method)
+        return method.__get__(record, owner)
+
+
+def _refuse_assignment(_record: object, name: str, _value: object) -> None:
+    raise dataclasses.FrozenInstanceError(f"cannot assign to field {name!r}")
+
+
+def _refuse_deletion(_record: object, name: str) -> None:
+    raise dataclasses.FrozenInstanceError(f"cannot delete field {name!r}")
+
+
 if TYPE_CHECKING:
+    from dataclasses import dataclass as dataclass
     from dataclasses import replace as replace
 else:
+
+    def dataclass(**options: bool) -> Callable[[type], type]:
+        """Works like `dataclasses.dataclass`."""
+        return lambda plain: _define(plain, options)
 
     def replace(record: Any, /, **changes: Any) -> Any:
         """Returns a copy with some fields changed, or raises AttributeError for an unknown

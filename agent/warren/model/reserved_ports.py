@@ -5,8 +5,7 @@ of the node. The DNS server and the IPv6 relay need no reservation, because noth
 their addresses. `core/traffic/reserved_ports.py` collects the ports of a cluster or a node.
 """
 
-from dataclasses import dataclass
-
+from warren.model.records import dataclass
 from warren.model.services import Protocol
 
 METRICS_PORT = 7446

@@ -1,11 +1,12 @@
 """Defines the resource limits and reservations of a container."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Annotated
 
 from warren.model.constraints import OrNothing, Range
 from warren.model.devices import AMOUNT, GPU_KIND, KIND
+from warren.model.records import dataclass
 from warren.model.units import Bytes
 
 

@@ -6,7 +6,7 @@ decides its next step, and has the table of its states.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
@@ -21,6 +21,7 @@ from warren.model.constraints import (
     Range,
     WebToken,
 )
+from warren.model.records import dataclass
 
 Amount = Annotated[
     str,

@@ -1,9 +1,9 @@
 """Defines the API responses for reading and applying routes."""
 
-from dataclasses import dataclass
 from datetime import datetime
 
 from warren.model.certificates import CertificateState
+from warren.model.records import dataclass
 from warren.model.routes import NamedRoute
 from warren.model.views import Change
 

@@ -5,7 +5,7 @@ also redirect. Users write both kinds, and ingress nodes (`NodeSpec.edge`) serve
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
@@ -28,6 +28,7 @@ from warren.model.constraints import (
 )
 from warren.model.field_docs import FieldDoc
 from warren.model.provenance import Provenance
+from warren.model.records import dataclass
 from warren.model.units import Bytes
 
 _HeaderValue = Annotated[str | None, OrNothing(HEADER_VALUE)]

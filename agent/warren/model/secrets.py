@@ -6,7 +6,7 @@ the specs. Versions are numbered from 1 and are immutable.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 from enum import Enum
 from typing import Annotated
@@ -21,6 +21,7 @@ from warren.model.constraints import (
     Range,
 )
 from warren.model.provenance import Provenance
+from warren.model.records import dataclass
 
 VALUE_BYTES_MAX = 500 * 1024
 KEEP_VERSIONS = 5

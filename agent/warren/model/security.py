@@ -6,7 +6,7 @@ expands `hardened`.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Annotated
 
 from warren.model import ulimits
@@ -20,6 +20,7 @@ from warren.model.constraints import (
     Sysctl,
 )
 from warren.model.field_docs import FieldDoc
+from warren.model.records import dataclass
 
 DEFAULT, UNCONFINED = "default", "unconfined"
 """The values that `seccomp` and `apparmor` accept besides a profile name."""

@@ -5,11 +5,12 @@ at both ends of a window and reports `NodeCalls`. The leader adds them up to a `
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import timedelta
 from enum import Enum
 
 from warren.model.proxy_stats import CallCounts
+from warren.model.records import dataclass
 
 DEFAULT_WINDOW = timedelta(seconds=2)
 MIN_WINDOW = timedelta(milliseconds=100)

@@ -8,7 +8,7 @@ The field names are the same as in manifests and in the Ansible module.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import field, fields, replace
 from datetime import datetime, timedelta
 from enum import Enum
 from operator import attrgetter
@@ -46,6 +46,7 @@ from warren.model.identities import IdentitySettings
 from warren.model.jobs import Calendar, JobPolicy, OneOff, RunState
 from warren.model.provenance import Provenance
 from warren.model.proxies import AppProtocol, MtlsMode, ProxySettings, TrafficPolicy
+from warren.model.records import dataclass
 from warren.model.resources import ResourceLimits as ResourceLimits
 from warren.model.resources import ResourceReservations as ResourceReservations
 from warren.model.resources import Resources as Resources

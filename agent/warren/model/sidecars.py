@@ -5,7 +5,7 @@ A sidecar with `once` is an init container. The other keys have the same meaning
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import timedelta
 from typing import Annotated
 
@@ -22,6 +22,7 @@ from warren.model.constraints import (
     Signal,
 )
 from warren.model.field_docs import FieldDoc
+from warren.model.records import dataclass
 from warren.model.resources import Resources
 from warren.model.secrets import ConfigReference, SecretReference
 from warren.model.security import Security

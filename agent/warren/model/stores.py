@@ -1,8 +1,9 @@
 """Describes the storage engine that holds a cluster's replicated log, and moves between engines."""
 
-from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum
+
+from warren.model.records import dataclass
 
 MOVE_TIMEOUT = timedelta(minutes=2)
 """The time that a client waits for a move between engines."""

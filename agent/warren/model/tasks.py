@@ -10,10 +10,10 @@ RESTARTING returns to PREPARING on the same node. A terminal state is final.
 """
 
 import hashlib
-from dataclasses import dataclass
 from datetime import datetime
 from enum import Enum
 
+from warren.model.records import dataclass
 from warren.model.services import RestartCondition, TaskTemplate
 
 HOST_NAME_MAX = 64

@@ -1,8 +1,10 @@
 """Defines the last hour of resource usage, which workers keep in memory and the leader adds up."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields
+from dataclasses import field, fields
 from datetime import datetime, timedelta
+
+from warren.model.records import dataclass
 
 STEP = timedelta(seconds=30)
 """The time between samples. Managers add up samples of different releases, so it is fixed."""

@@ -1,8 +1,10 @@
 """Defines the resource usage of tasks and hosts, which is measured on request and never stored."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime
+
+from warren.model.records import dataclass
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -4,12 +4,13 @@ The managers compute views on each read (`core/views/object_views.py`) and never
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime, timedelta
 
 from warren.model.autoscaling import AutoscaleStatus
 from warren.model.clusters import CaPhase, ClusterSpec
 from warren.model.nodes import Node, NodeMesh, NodeRole, NodeState
+from warren.model.records import dataclass
 from warren.model.rollouts import Pin, Rollout, Strategy
 from warren.model.secrets import ConfigSpec, FileImportView, KeyLock, SecretSpec
 from warren.model.services import Bytes, Revision, Run, Service, ServiceMode, ServiceSpec

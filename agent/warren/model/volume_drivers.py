@@ -1,9 +1,8 @@
 """Defines what nodes report about their custom volume drivers."""
 
-from dataclasses import dataclass
-
 from warren.model import units
 from warren.model.errors import InvalidInput
+from warren.model.records import dataclass
 
 SIZE = "size"
 """The option that holds the size of a resizable volume."""

@@ -7,10 +7,11 @@ the log entry that sets DONE, so the old copy stays in use after any other outco
 """
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime
 from enum import Enum
 
+from warren.model.records import dataclass
 from warren.model.units import format_bytes_short
 
 

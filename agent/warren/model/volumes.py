@@ -5,13 +5,14 @@ stays on the node of its first use until it is moved or released.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import datetime
 from enum import Enum
 from typing import Annotated
 
 from warren.model.constraints import DNS_LABEL, ONE_LINE, Pattern, Range
 from warren.model.provenance import Provenance
+from warren.model.records import dataclass
 from warren.model.units import Bytes
 from warren.model.volume_drivers import DriverTraits
 from warren.model.volume_moves import VolumeLeftover, VolumeMove

@@ -6,7 +6,6 @@ A webhook belongs to an admission policy. The request and response formats are i
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from datetime import timedelta
 from enum import Enum
 from typing import Annotated, Any
@@ -14,6 +13,7 @@ from urllib.parse import urlsplit
 
 from warren.model.constraints import DNS_LABEL, DurationRange, MaxSize, OrNothing, Pattern, Range
 from warren.model.errors import InvalidInput
+from warren.model.records import dataclass
 
 DEFAULT_TIMEOUT = timedelta(seconds=2)
 RESPONSE_BYTES_MAX = 64 * 2**10

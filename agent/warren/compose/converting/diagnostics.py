@@ -1,10 +1,11 @@
 """Collects and formats the diagnostics of a conversion."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from warren.compose.converting.keys import Support
 from warren.compose.project import Note, SourceLocation, path_and_ancestors
+from warren.model.records import dataclass
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,11 +8,12 @@ import os
 import re
 import stat
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 from itertools import islice
 from pathlib import Path
 
+from warren.model.records import dataclass
 from warren.model.secrets import VALUE_BYTES_MAX
 from warren.model.units import format_bytes_short
 

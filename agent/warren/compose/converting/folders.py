@@ -9,11 +9,12 @@ import posixpath
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any
 
 from warren.compose.converting import names
 from warren.compose.project import Project, clean_path
+from warren.model.records import dataclass
 from warren.model.volumes import MountKind, MountSpec
 
 _COMMON_MIN = 2

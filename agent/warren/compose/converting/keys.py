@@ -5,8 +5,9 @@ docs/deploy/compose.md.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from enum import Enum
+
+from warren.model.records import dataclass
 
 
 class Support(Enum):

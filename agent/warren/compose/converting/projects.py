@@ -5,7 +5,7 @@ the diagnostics, and must not apply anything if there are errors.
 """
 
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import field, fields, replace
 from datetime import timedelta
 
 from warren.compose.converting import (
@@ -41,6 +41,7 @@ from warren.model.declarations import Ownership, Sections
 from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
 from warren.model.provenance import ObjectKey
+from warren.model.records import dataclass
 from warren.model.services import ServiceSpec
 
 _NEVER_RESET = ("name", "image", "registry_auth", "job", "keep_image_volumes")

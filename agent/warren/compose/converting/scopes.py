@@ -2,7 +2,7 @@
 
 import posixpath
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from datetime import timedelta
 from typing import Any
 
@@ -10,6 +10,7 @@ from warren.compose.converting.diagnostics import Diagnostics
 from warren.compose.converting.files import PathReader
 from warren.compose.converting.folders import Folder, is_near
 from warren.compose.project import Project, network_owner
+from warren.model.records import dataclass
 
 Manifest = dict[str, Any]
 """A service, config, secret or volume manifest, as `warren apply` accepts it."""

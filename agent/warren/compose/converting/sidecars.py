@@ -7,7 +7,7 @@ differently in both forms is rejected with the reason.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import fields
 from typing import Any
 
 from warren.compose.converting import healthchecks, image_defaults, modes, names, quantities
@@ -17,6 +17,7 @@ from warren.compose.project import network_owner
 from warren.model import capabilities
 from warren.model.dependencies import DependencyCondition
 from warren.model.errors import InvalidInput
+from warren.model.records import dataclass
 from warren.model.sidecars import RESERVED_NAMES, SIDECARS_MAX, Sidecar
 
 _KEYS = (*(each.name for each in fields(Sidecar)), "build")

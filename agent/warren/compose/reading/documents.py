@@ -7,7 +7,7 @@ merged. Expanding anchors must not produce more than `VALUES_MAX` values.
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any, NoReturn
 
 import yaml
@@ -18,6 +18,7 @@ from warren.compose.reading.locations import one_line
 from warren.compose.reading.scalars import parse_scalar
 from warren.model import redaction, yaml_errors
 from warren.model.errors import InvalidInput
+from warren.model.records import dataclass
 
 VALUES_MAX = 100_000
 """Compose's own limit on the number of values. An anchor counts each time it is used."""

@@ -1,7 +1,6 @@
 """Resolves `extends`, within a file and across files."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any, NoReturn, TypeAlias
@@ -11,6 +10,7 @@ from warren.compose.reading.keys import SERVICE
 from warren.compose.reading.locations import SourceMap
 from warren.compose.reading.schemas import check
 from warren.compose.reading.sources import LoadContext, documents_in
+from warren.model.records import dataclass
 
 STEPS_MAX = 100
 

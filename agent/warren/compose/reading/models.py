@@ -1,7 +1,7 @@
 """Merges a project's files in order, resolving `include` and `extends`."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +12,7 @@ from warren.compose.reading.keys import INCLUDED, PROJECT
 from warren.compose.reading.locations import SourceMap
 from warren.compose.reading.schemas import check
 from warren.compose.reading.sources import LoadContext, documents_in
+from warren.model.records import dataclass
 
 SECTIONS = ("services", "networks", "volumes", "configs", "secrets")
 VALUE = "x-warren-value"

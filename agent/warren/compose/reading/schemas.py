@@ -7,12 +7,13 @@ bytes, durations such as 1m30s, and no empty values.
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from difflib import get_close_matches
 from typing import Any
 
 from warren.compose.reading.locations import SourceMap
 from warren.model import redaction
+from warren.model.records import dataclass
 
 _KINDS: Mapping[str, Callable[[object], bool]] = {
     "a string": lambda value: isinstance(value, str),

@@ -1,7 +1,7 @@
 """Parses each of a project's files once, and holds the context for loading them."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import partial
 from pathlib import Path
 
@@ -10,6 +10,7 @@ import yaml
 from warren.compose.project import Note
 from warren.compose.reading import discovery, documents
 from warren.compose.reading.documents import Document
+from warren.model.records import dataclass
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -3,7 +3,6 @@
 import posixpath
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from typing import Any
 
 from warren.compose.converting import image_defaults
@@ -13,6 +12,7 @@ from warren.compose.converting.proxies.routers import LOOPBACK, LOOPBACK_NOTE, R
 from warren.compose.converting.proxies.settings import Settings
 from warren.compose.project import Project
 from warren.model import port_spans
+from warren.model.records import dataclass
 from warren.model.secrets import SECRETS_ROOT
 
 _IMAGE_PORTS = {

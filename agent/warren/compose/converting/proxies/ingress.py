@@ -1,8 +1,7 @@
 """What the conversion needs to know about the cluster's ingress."""
 
-from dataclasses import dataclass
-
 from warren.compose.project import Project
+from warren.model.records import dataclass
 from warren.model.routes import NamedRoute
 
 

@@ -7,7 +7,7 @@ Otherwise it is a warning, because such a project can be deployed without its ro
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 from warren.compose.converting import modes
@@ -27,6 +27,7 @@ from warren.compose.converting.proxies.containers import Container
 from warren.compose.converting.proxies.ingress import Ingress
 from warren.compose.converting.proxies.routers import Router
 from warren.compose.project import Project
+from warren.model.records import dataclass
 
 SWITCH = "convert_proxies"
 """The key of the top-level `x-warren` that turns this conversion off."""

@@ -1,11 +1,12 @@
 """The routing rules of a proxy, in a form that does not depend on the kind of proxy."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import field
 from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import Any
 
 from warren.core.edge import passwords
+from warren.model.records import dataclass
 from warren.model.web_addresses import ANY_HOST, patterns_for
 
 RESTRICTIONS = ("allow", "users_secret", "forward_auth")

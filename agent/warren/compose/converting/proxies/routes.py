@@ -7,7 +7,6 @@ restrictions is refused, together with the routes that would receive its request
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
 from typing import Any
 
 from warren.compose.converting.proxies.ingress import Ingress
@@ -21,6 +20,7 @@ from warren.compose.converting.proxies.routers import (
 from warren.core.specs import route_options
 from warren.model import manifest
 from warren.model.errors import InvalidInput
+from warren.model.records import dataclass
 from warren.model.routes import Route
 from warren.model.web_addresses import ANY_HOST, clean_path, patterns_for
 

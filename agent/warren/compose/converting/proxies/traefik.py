@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 
 from warren.compose.converting import names
 from warren.compose.converting.proxies import traefik_rules, traefik_v1
@@ -23,6 +22,7 @@ from warren.compose.converting.proxies.traefik_middlewares import (
 )
 from warren.compose.converting.proxies.traefik_proxy import EntryPoint, Traefik
 from warren.model import port_spans
+from warren.model.records import dataclass
 from warren.model.web_addresses import ANY_HOST
 
 _KINDS = ("http", "tcp", "udp")

@@ -7,7 +7,6 @@ refused.
 import math
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from warren.compose import quantities
@@ -15,6 +14,7 @@ from warren.compose.converting import names
 from warren.compose.converting.proxies.containers import Container
 from warren.compose.converting.proxies.routers import Router, Unconvertible
 from warren.compose.converting.proxies.settings import Settings
+from warren.model.records import dataclass
 
 _HARMLESS = ("circuitbreaker", "contenttype", "errors", "grpcweb", "inflightconn", "inflightreq")
 _DIVERTING = ("addprefix", "redirectregex", "replacepath", "replacepathregex", "stripprefixregex")

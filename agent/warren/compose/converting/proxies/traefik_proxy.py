@@ -3,13 +3,14 @@
 import posixpath
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any
 
 from warren.compose.converting.proxies import containers, settings, traefik_v1
 from warren.compose.converting.proxies.containers import Container
 from warren.compose.converting.proxies.routers import Unconvertible
 from warren.compose.converting.proxies.settings import Settings
+from warren.model.records import dataclass
 
 _SUFFIXES = (".toml", ".yaml", ".yml")
 _STATIC_FILES = tuple(

@@ -5,9 +5,10 @@ import string
 import warnings
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 from warren.compose.converting.proxies.routers import Match, Unconvertible, intersection
+from warren.model.records import dataclass
 from warren.model.web_addresses import ANY_HOST, clean_host, refuse_host
 
 _TOKEN = re.compile(r"""`[^`]*`|"(?:[^"\\]|\\.)*"|&&|\|\||\w+|\S""")
