@@ -5,119 +5,30 @@ The exit code is 0 on success, 1 on failure, 2 for a usage error, and 130 if int
 """
 
 import argparse
+import atexit
+import gc
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from importlib import import_module
 
 import warren
 from warren.cli import common
-from warren.cli.commands import (
-    access,
-    admission_policy,
-    apply,
-    audit,
-    certificate,
-    cluster,
-    completion,
-    compose,
-    config,
-    context,
-    cp,
-    custom_resource,
-    custom_resource_definition,
-    debug,
-    events,
-    execute,
-    identity,
-    image,
-    imports,
-    init,
-    job,
-    logs,
-    mesh,
-    node,
-    operations,
-    peering,
-    playbook,
-    port_forward,
-    ranking,
-    rollout,
-    route,
-    secret,
-    security,
-    service,
-    shortcuts,
-    stack,
-    store,
-    support_bundle,
-    swarm,
-    task,
-    token,
-    top,
-    ui,
-    usage,
-    volume,
-)
-from warren.cli.commands.compose import selection
+from warren.cli.commands import COMMANDS
 from warren.cli.output import terminal
 from warren.cli.parser import Parser
 from warren.model.errors import NotFound, WarrenError
-
-_COMMANDS = (
-    init,
-    operations,
-    playbook,
-    service,
-    stack,
-    job,
-    rollout,
-    secret,
-    config,
-    volume,
-    image,
-    route,
-    imports,
-    admission_policy,
-    custom_resource_definition,
-    custom_resource,
-    certificate,
-    identity,
-    task,
-    node,
-    ranking,
-    mesh,
-    peering,
-    cluster,
-    store,
-    context,
-    access,
-    token,
-    ui,
-    events,
-    audit,
-    security,
-    shortcuts,
-    top,
-    usage,
-    logs,
-    execute,
-    cp,
-    port_forward,
-    apply,
-    compose,
-    swarm,
-    support_bundle,
-    debug,
-    completion,
-)
-"""The modules that register commands, in the order of `--help`."""
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Runs one command and returns its exit code."""
     _open_closed_streams()
+    if arguments is None:  # The process is the CLI's own.
+        atexit.register(gc.freeze)  # Collecting all objects at exit is a fifth of a short command.
     words = list(sys.argv[1:] if arguments is None else arguments)
-    if words[:1] == [completion.HIDDEN_COMMAND]:
+    if words[:1] == ["__complete"]:
+        from warren.cli.commands import completion
+
         return completion.complete(build_parser(), words[1:])
     with terminal.escaping_output():
         return _run(words)
@@ -135,15 +46,18 @@ def _open_closed_streams() -> None:
 
 
 def _run(words: list[str]) -> int:
-    options = build_parser(words[0] if words else "").parse_args(words)
+    options = build_parser().parse_args(words)
     try:
         code: int = options.run(options)
         sys.stdout.flush()
     except WarrenError as error:
         from warren.cli.output import hints
 
-        is_unknown = isinstance(error, NotFound)
-        advice = selection.short_name_advice(words, options) if is_unknown else ""
+        advice = ""
+        if isinstance(error, NotFound):
+            from warren.cli.commands.compose import selection
+
+            advice = selection.short_name_advice(words, options)
         print(f"warren: {hints.for_command(str(error), options)}{advice}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
@@ -154,23 +68,44 @@ def _run(words: list[str]) -> int:
     return code
 
 
-def build_parser(command: str = "") -> argparse.ArgumentParser:
-    """Builds the parser. Each command's `run` default takes the options and returns an exit code.
-
-    Registering all commands takes 50 ms, so a `command` that has a module of its name gets a
-    parser for itself alone.
-    """
+def build_parser() -> argparse.ArgumentParser:
+    """Builds the parser. A command's `run` default takes the options and returns an exit code."""
     parser = Parser(prog="warren", description="Run containers on a cluster of Linux hosts.")
     parser.add_argument("--version", action="version", version=f"warren {warren.__version__}")
     parser.set_defaults(output="table", context="", timeout=10.0, show_values=False)
     _add_global_options(parser)
-    shared = argparse.ArgumentParser(add_help=False)
-    _add_global_options(shared)
     subparsers = parser.add_subparsers(metavar="COMMAND", required=True)
-    named = [each for each in _COMMANDS if each.__name__.rpartition(".")[2] == command]
-    for noun in named or _COMMANDS:
-        noun.register(subparsers, shared)
-    return build_parser() if named and command not in subparsers.choices else parser
+    # `add_parser` would do both of these steps, but needs the command's parser at once.
+    for names, _, summary in COMMANDS:
+        name, *aliases = names.split()
+        subparsers._choices_actions.append(subparsers._ChoicesPseudoAction(name, aliases, summary))
+    subparsers.choices = subparsers._name_parser_map = _CommandParsers()  # type: ignore[assignment]
+    return parser
+
+
+class _CommandParsers(Mapping[str, argparse.ArgumentParser]):
+    """The parser of each command by its name. A lookup imports the command's module."""
+
+    def __init__(self) -> None:
+        self._modules = {name: module for names, module, _ in COMMANDS for name in names.split()}
+        self._registered = Parser(prog="warren").add_subparsers()
+        self._shared = argparse.ArgumentParser(add_help=False)
+        _add_global_options(self._shared)
+
+    def __getitem__(self, name: str) -> argparse.ArgumentParser:
+        if name not in self._registered.choices:
+            module = import_module(f"warren.cli.commands.{self._modules[name]}")
+            module.register(self._registered, self._shared)
+        return self._registered.choices[name]
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._modules
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._modules)
+
+    def __len__(self) -> int:
+        return len(self._modules)
 
 
 def _add_global_options(parser: argparse.ArgumentParser) -> None:

@@ -2,9 +2,12 @@
 
 import argparse
 from collections.abc import Iterator
+from importlib import import_module
 
 import pytest
-from warren.cli.main import build_parser, main
+from warren.cli.commands import COMMANDS
+from warren.cli.main import _add_global_options, build_parser, main
+from warren.cli.parser import Parser
 
 
 def commands(parser: argparse.ArgumentParser, *words: str) -> Iterator[tuple[str, ...]]:
@@ -27,13 +30,15 @@ def test_help_says_how_a_command_is_used(
     assert capsys.readouterr().out.startswith(f"usage: {' '.join(('warren', *words))} ")
 
 
-@pytest.mark.parametrize("word", ["service", "imports", "execute", "shortcuts", "nothing"])
-def test_the_parser_for_one_command_responds_as_the_complete_one(word, capsys):
-    outputs = []
+def test_the_table_of_commands_lists_what_their_modules_register() -> None:
+    registered, shared = [], Parser(add_help=False)
+    _add_global_options(shared)
 
-    for parser in (build_parser(word), build_parser()):
-        with pytest.raises(SystemExit):
-            parser.parse_args([word, "--help"])
-        outputs.append(capsys.readouterr())
+    for module in dict.fromkeys(module for _, module, _ in COMMANDS):
+        found = Parser().add_subparsers()
+        import_module(f"warren.cli.commands.{module}").register(found, shared)
+        for action in found._choices_actions:
+            names = (n for n, each in found.choices.items() if each is found.choices[action.dest])
+            registered.append((" ".join(names), module, action.help))
 
-    assert outputs[0] == outputs[1]
+    assert tuple(registered) == COMMANDS

@@ -7,17 +7,17 @@ objects come from the cluster, with a timeout of one second.
 
 import argparse
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
+from typing import TYPE_CHECKING
 
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.parser import long_options
-from warren.model import kinds
 from warren.model.errors import WarrenError
-from warren.model.kinds import Kind
 
-HIDDEN_COMMAND = "__complete"
+if TYPE_CHECKING:
+    from warren.model.kinds import Kind
 
 _SCRIPTS = {
     "bash": """\
@@ -94,10 +94,10 @@ def candidates(parser: argparse.ArgumentParser, before: Sequence[str]) -> Iterab
     return [*_subparsers(parser), *positional, *options]
 
 
-def _subparsers(parser: argparse.ArgumentParser) -> dict[str, argparse.ArgumentParser]:
+def _subparsers(parser: argparse.ArgumentParser) -> Mapping[str, argparse.ArgumentParser]:
     for action in parser._actions:
         if isinstance(action, argparse._SubParsersAction):
-            return dict(action.choices)
+            return action.choices
     return {}
 
 
@@ -110,16 +110,17 @@ def _values(action: argparse.Action) -> list[str]:
         # These are not `choices`, because the cluster validates the value.
         return action.metavar.split("|")
     completes = vars(action).get("completes")  # `resources.Group.add` sets it.
-    names = partial(_names, *completes) if completes else _NAMES.get(action.dest)
+    names = partial(_names, *completes) if completes else _name_sources().get(action.dest)
     try:
         return names() if names else []
     except WarrenError:
         return []
 
 
-def _names(kind: Kind, with_unnamed: bool = False) -> list[str]:
+def _names(kind: "Kind", with_unnamed: bool = False) -> list[str]:
     """Returns the names of a kind's objects. Only the routes of services are unnamed."""
     from warren.client import connect, objects
+    from warren.model import kinds
 
     brief = {kinds.SERVICE: {"summary": True}, kinds.VOLUME: {"usage": False}}.get(kind, {})
     with connect(timeout=1.0) as client:
@@ -165,16 +166,20 @@ def _context_names() -> list[str]:
     return list(contexts.names())
 
 
-_NAMES: dict[str, Callable[[], list[str]]] = {
-    **{kind.field: partial(_names, kind) for kind in kinds.KINDS},
-    "compose_service": partial(_names, kinds.SERVICE),
-    "custom_kind": partial(_names, kinds.CUSTOM_RESOURCE_DEFINITION),
-    "from_peering": partial(_names, kinds.PEERING),
-    "export_to": partial(_names, kinds.PEERING),
-    "stack": _stack_names,
-    "job": _job_names,
-    "image_name": _image_names,
-    "access": _user_names,
-    "context": _context_names,
-    "context_name": _context_names,
-}
+def _name_sources() -> Mapping[str, Callable[[], list[str]]]:
+    """Returns the function that lists the possible names, by the `dest` of an argument."""
+    from warren.model import kinds
+
+    return {
+        **{kind.field: partial(_names, kind) for kind in kinds.KINDS},
+        "compose_service": partial(_names, kinds.SERVICE),
+        "custom_kind": partial(_names, kinds.CUSTOM_RESOURCE_DEFINITION),
+        "from_peering": partial(_names, kinds.PEERING),
+        "export_to": partial(_names, kinds.PEERING),
+        "stack": _stack_names,
+        "job": _job_names,
+        "image_name": _image_names,
+        "access": _user_names,
+        "context": _context_names,
+        "context_name": _context_names,
+    }

@@ -1,0 +1,7 @@
+---
+minor_changes:
+  - The CLI loads only the command that runs. ``warren --help`` needs an eighth of the CPU time, and ``warren service ls``
+    half.
+bugfixes:
+  - A manager that cannot load ``jsonschema-rs`` says so when it validates a custom resource, instead of reporting an
+    internal error.

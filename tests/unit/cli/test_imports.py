@@ -1,0 +1,44 @@
+"""Tests that a command imports only what it needs, which decides how fast it starts."""
+
+import subprocess
+import sys
+
+import pytest
+
+PROGRAM = """
+import atexit, sys
+from warren.cli.main import main
+
+atexit.register(lambda: print(*sys.modules, file=sys.stderr))
+sys.exit(main())
+"""
+
+
+def imported(*words: str) -> set[str]:
+    command = [sys.executable, "-c", PROGRAM, *words]
+    return set(subprocess.run(command, capture_output=True, text=True, check=True).stderr.split())
+
+
+def below(package: str, modules: set[str]) -> set[str]:
+    return {name.removeprefix(f"{package}.") for name in modules if name.startswith(f"{package}.")}
+
+
+@pytest.mark.parametrize("words", [("--help",), ("--version",), ("__complete", "ser")], ids=str)
+def test_the_list_of_commands_needs_no_command_and_no_record(words: tuple[str, ...]) -> None:
+    modules = imported(*words)
+
+    assert below("warren.cli.commands", modules) <= {"completion"}
+    assert modules & {"dataclasses", "grpc", "google.protobuf", "yaml", "warren.client"} == set()
+
+
+@pytest.mark.parametrize("before", [(), ("-o", "json")], ids=str)
+def test_listing_services_imports_no_other_command(endpoint, monkeypatch, before) -> None:
+    monkeypatch.setenv("WARREN_ENDPOINTS", endpoint)
+
+    modules = imported(*before, "service", "ls")
+
+    verbs = {"execute", "logs", "service_stops", "service_traffic"}
+    assert below("warren.cli.commands", modules) == {"service", *verbs}
+    packages = {"compose", "drivers", "installer", "manager", "state", "store", "swarm", "worker"}
+    assert below("warren", modules) & packages == set()
+    assert modules & {"yaml", "cryptography", "cel_expr_python", "jsonschema_rs"} == set()
