@@ -248,3 +248,35 @@ def test_ansible_masks_a_secret_wherever_a_result_shows_it(play: Play) -> None:
 
     assert "+key " in played.output
     assert PASSWORD not in played.output
+
+
+def test_many_new_services_share_one_wait_and_one_list_of_routes_and_nodes(
+    call: Call, manager: InMemoryManager
+) -> None:
+    services = {
+        f"web{n}": {
+            "image": "web:1",
+            "ports": [{"name": "http", "target": 80, "published": 8000 + n}],
+            "routes": [{"host": f"web{n}.example", "tls": "off"}],
+        }
+        for n in range(12)
+    }
+
+    result = call(task("warren_apply", {"services": services, "wait_timeout": 20})).result
+
+    assert [len(each["routes"]) for each in result["services"]] == [1] * 12, result
+    assert not result.get("failed")
+    # One list of routes belongs to the wait for the edge nodes.
+    assert (manager.calls.count("ListRoutes"), manager.calls.count("ListNodes")) == (2, 1)
+
+
+def test_a_failed_wait_reports_the_services_after_the_failed_one_too(
+    call: Call, manager: InMemoryManager
+) -> None:
+    manager.put(ServiceSpec(name="a", image="hangs"))
+    services = {"a": {"image": "hangs"}, "b": {"image": "web:1"}}
+
+    result = call(task("warren_apply", {"services": services, "wait_timeout": 1})).result
+
+    assert (result["error"], result["changed"]) == ("WaitFailed", True)
+    assert [each["changed"] for each in result["services"]] == [False, True]

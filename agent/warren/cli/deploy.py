@@ -75,29 +75,14 @@ def wait_and_report(
     more_keys: MoreKeys | None = None,
 ) -> int:
     """Waits for the applied services, unless `--detach` is set, and prints the results."""
-    from warren.client import rollouts
     from warren.reports import service_reports
 
     for each in applied:
         _print_warnings(each.warnings)  # First, so that they appear with any format or outcome.
-    views = []
-    with ProgressLine() as progress:
-        for each in applied:
-            if options.detach:
-                views.append(client.get_service(each.after.name))
-                continue
-            try:
-                view, _ = rollouts.wait_applied(
-                    client,
-                    each,
-                    timeout=options.wait_timeout,
-                    on_service=progress.report,
-                    on_rollout=progress.report_rollout,
-                )
-            except rollouts.RolloutWaitFailed as error:
-                _print_rollback_warnings(client, each)
-                raise rollouts.explained(client, error) from None
-            views.append(view)
+    if options.detach:
+        views = [client.get_service(each.after.name) for each in applied]
+    else:
+        views = _wait_running(options, client, applied)
     print_route_problems(options, client, applied)
     more = more_keys(views) if more_keys else [{}] * len(views)
     if options.output != "table":
@@ -116,6 +101,29 @@ def wait_and_report(
             common.print_stderr(rollout_text.line(live))
         print_status_warnings(view)
     return 0
+
+
+def _wait_running(
+    options: Options, client: "Client", applied: Sequence[ServiceApplied]
+) -> list[ServiceView]:
+    from warren.client import rollouts
+
+    with ProgressLine() as progress:
+        try:
+            results = rollouts.wait_all_applied(
+                client,
+                applied,
+                timeout=options.wait_timeout,
+                timeout_is_per_service=True,
+                on_service=progress.report,
+                on_rollout=progress.report_rollout,
+            )
+        except rollouts.RolloutWaitFailed as error:
+            for each in applied:
+                if error.view is not None and each.after.name == error.view.service:
+                    _print_rollback_warnings(client, each)
+            raise rollouts.explained(client, error) from None
+    return [view for view, _ in results]
 
 
 def print_route_problems(

@@ -6,7 +6,7 @@ continues even if the client exits.
 """
 
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 
@@ -61,24 +61,35 @@ def wait_applied(
     The wait also ends if the rollout is waiting for promotion, or is keeping the old tasks for
     their grace period. Raises RolloutWaitFailed or ServiceWaitFailed with the reason.
     """
-    name = applied.after.name
-    deadline = time.monotonic() + timeout.total_seconds()
-    rollout = None
-    if applied.rollout:
-        rollout = wait_rollout(
-            client, name, applied.rollout, timeout=timeout, on_progress=on_rollout
-        )
-        if rollout.rollout.state is not RolloutState.COMPLETE:
-            return client.get_service(name), rollout
-    view = waits.wait_service(
-        client,
-        name,
-        timeout=timedelta(seconds=max(0.0, deadline - time.monotonic())),
-        version=applied.version,
-        changed=applied.changed and rollout is None,
-        on_progress=on_service,
-    )
-    return view, rollout
+    return wait_all_applied(
+        client, [applied], timeout=timeout, on_service=on_service, on_rollout=on_rollout
+    )[0]
+
+
+def wait_all_applied(
+    client: Client,
+    applied: Iterable[ServiceApplied],
+    *,
+    timeout: timedelta,
+    timeout_is_per_service: bool = False,
+    on_service: waits.Progress | None = None,
+    on_rollout: Progress | None = None,
+) -> list[tuple[ServiceView, RolloutView | None]]:
+    """Is `wait_applied` for several services, and takes as long as that does for the slowest."""
+    group = waits.WaitGroup(client, timeout=timeout, on_progress=on_service)
+    rollouts: dict[str, RolloutView | None] = {}
+    for each in applied:
+        name, last = each.after.name, None
+        if timeout_is_per_service:
+            group.restart_timeout()
+        if each.rollout:
+            left = timeout if timeout_is_per_service or not rollouts else group.time_left()
+            last = wait_rollout(client, name, each.rollout, timeout=left, on_progress=on_rollout)
+        if last is None or last.rollout.state is RolloutState.COMPLETE:
+            group.wait_converged(name, version=each.version, changed=each.changed and last is None)
+        rollouts[name] = last
+    views = group.wait_stable()
+    return [(views.get(name) or client.get_service(name), last) for name, last in rollouts.items()]
 
 
 def wait_rollout(

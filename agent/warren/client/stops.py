@@ -77,8 +77,8 @@ def start(client: Client, views: Iterable[ServiceView], settings: Settings) -> t
     if not settings.dry_run:
         for name in order:
             client.start_service(name)
-        for each in planned if settings.wait else ():
-            _wait_running(client, each, settings)
+        if settings.wait:
+            _wait_running(client, planned, settings)
     return planned
 
 
@@ -103,7 +103,7 @@ def restart(
         set_timeouts(client, (each.name,), settings.stop_timeout)
         request(each.name)
         if settings.wait:
-            _wait_running(client, each, settings)
+            _wait_running(client, [each], settings)
     return planned
 
 
@@ -137,14 +137,12 @@ def _plan(request: _Request, name: str, done: str, settings: Settings) -> Outcom
     return Outcome(name=name, done=done, changed=planned.changed, plan=planned.plan)
 
 
-def _wait_running(client: Client, outcome: Outcome, settings: Settings) -> None:
-    waits.wait_service(
-        client,
-        outcome.name,
-        timeout=settings.wait_timeout,
-        changed=outcome.changed,
-        on_progress=settings.on_progress,
-    )
+def _wait_running(client: Client, outcomes: Iterable[Outcome], settings: Settings) -> None:
+    group = waits.WaitGroup(client, timeout=settings.wait_timeout, on_progress=settings.on_progress)
+    for each in outcomes:
+        group.restart_timeout()
+        group.wait_converged(each.name, changed=each.changed)
+    group.wait_stable()
 
 
 def _wait_stopped(client: Client, name: str, settings: Settings) -> None:

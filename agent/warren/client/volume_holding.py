@@ -213,6 +213,7 @@ def start_all(
     started = resume_all(client, names)
     obstacles = _obstacles(client, names)
     specs = {view.service.spec.name: view.service.spec for e in holdings for view in e.services}
+    group = waits.WaitGroup(client, timeout=timeout)
     for name, spec in sorted(specs.items()):
         if name not in started or spec.is_job:
             continue
@@ -221,7 +222,9 @@ def start_all(
         elif spec.is_global:  # Its tasks on other nodes can never have the volume.
             _wait_one_ready(client, name, timeout)
         else:
-            waits.wait_service(client, name, timeout=timeout)
+            group.restart_timeout()
+            group.wait_converged(name)
+    group.wait_stable()
     return started
 
 

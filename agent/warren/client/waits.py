@@ -7,7 +7,9 @@ survives the loss of a manager.
 """
 
 import time
+from collections import deque
 from collections.abc import Callable, Container
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
 from warren.client.client import Client
@@ -22,6 +24,8 @@ STABLE_FOR = timedelta(seconds=2)
 TOO_MANY_FAILURES = 3
 _REOPEN_INTERVAL = 10.0
 """The seconds after which an idle stream is reopened, in case its manager has died."""
+_LAST_VIEW_TIMEOUT = 2.0
+"""The seconds for a stream whose first view decides, because there is nothing left to wait for."""
 _RETRY_DELAY = 0.3
 """The delay before retrying when no manager responds, in seconds."""
 
@@ -49,28 +53,89 @@ def wait_service(
     If `changed` is False, the time for which it was already converged counts. Raises
     ServiceWaitFailed with the reason, or NotFound if the service does not exist.
     """
-    wait = _Wait(timeout, stable_for, version=version, changed=changed)
-    while True:
-        last_error = ""
-        try:
-            for view in client.watch_service(name, timeout=wait.stream_timeout()):
-                if on_progress:
-                    on_progress(view)
-                before = wait.converged_at
-                if wait.observe(view):
-                    return view
-                if wait.converged_at != before:
-                    break  # Reopen the stream with the new timeout.
+    group = WaitGroup(client, timeout=timeout, stable_for=stable_for, on_progress=on_progress)
+    group.wait_converged(name, version=version, changed=changed)
+    return group.wait_stable()[name]
+
+
+class WaitGroup:
+    """Waits for several services, so that their periods of stability overlap.
+
+    Call `wait_converged` for each service, and then `wait_stable`. Both raise like `wait_service`.
+    One service is watched at a time. The time in between counts only if none of its tasks changed.
+    """
+
+    def __init__(
+        self,
+        client: Client,
+        *,
+        timeout: timedelta,
+        stable_for: timedelta = STABLE_FOR,
+        on_progress: Progress | None = None,
+    ) -> None:
+        self._client = client
+        self._timeout = timeout
+        self._stable_for = stable_for
+        self._on_progress = on_progress
+        self._unstable: deque[_Wait] = deque()
+        self._stable: dict[str, ServiceView] = {}
+        self.restart_timeout()
+
+    def restart_timeout(self) -> None:
+        """Grants the whole timeout again, for a caller whose limit applies to each service."""
+        self._deadline = time.monotonic() + self._timeout.total_seconds()
+
+    def time_left(self) -> timedelta:
+        return timedelta(seconds=max(0.0, self._deadline - time.monotonic()))
+
+    def wait_converged(self, name: str, *, version: int = 0, changed: bool = True) -> None:
+        """Adds a service, and waits until its period of stability has begun."""
+        self._watch(_Wait(name, self._stable_for, version=version, changed=changed))
+
+    def wait_stable(self) -> dict[str, ServiceView]:
+        """Waits until each service has completed that period, and returns the views by name."""
+        while self._unstable:
+            self._watch(self._unstable.popleft())
+        return self._stable
+
+    def _watch(self, wait: "_Wait") -> None:
+        """Watches a service until it is stable, or until it begins a new period of stability."""
+        earlier = wait.stable_at
+        while True:
+            last_error = ""
+            try:
+                if view := self._read_stream(wait):
+                    self._stable[wait.name] = view
+                    return
+            except Unavailable as error:
+                last_error = error.message
+                time.sleep(_RETRY_DELAY)
+            if not self.time_left():
+                message = f"{wait.name}: not running after {format_duration(self._timeout)}"
+                raise ServiceWaitFailed(f"{message}: {last_error or wait.reason()}", wait.view)
+            if wait.stable_at not in (None, earlier):
+                self._unstable.append(wait)
+                return
+
+    def _read_stream(self, wait: "_Wait") -> ServiceView | None:
+        """Reads views until the stream needs another timeout. Returns the last one if stable."""
+        stable_at, view = wait.stable_at, None
+        seconds = min(self.time_left().total_seconds(), _REOPEN_INTERVAL)
+        if stable_at is not None:
+            seconds = min(seconds, stable_at - time.monotonic())
+        wait.is_watched = False
+        with suppress(DeadlineExceeded):
+            timeout = _LAST_VIEW_TIMEOUT if seconds <= 0 else max(0.05, seconds)
+            for view in self._client.watch_service(wait.name, timeout=timeout):
+                if self._on_progress and (stable_at is None or view != wait.view):
+                    self._on_progress(view)
+                wait.observe(view)
+                if wait.is_stable() or wait.stable_at != stable_at or not self.time_left():
+                    break
             else:
-                client.get_service(name)  # Raises NotFound if the service was removed.
-        except DeadlineExceeded:
-            if wait.is_stable():
-                assert wait.view is not None
-                return wait.view
-        except Unavailable as error:
-            last_error = error.message
-            time.sleep(_RETRY_DELAY)
-        wait.check_deadline(name, last_error)
+                self._client.get_service(wait.name)  # Raises NotFound if the service was removed.
+                return None
+        return view if wait.is_stable() else None
 
 
 def wait_service_gone(
@@ -142,65 +207,61 @@ def _failed_permanently(task: Task, replaced: set[int]) -> bool:
 
 
 class _Wait:
-    """The state of one wait: the last view, and how long the service has been converged."""
+    """The state of one service: the last view, and when it will have been converged long enough."""
 
-    def __init__(
-        self, timeout: timedelta, stable_for: timedelta, *, version: int, changed: bool
-    ) -> None:
-        self._timeout = timeout
-        self._deadline = time.monotonic() + timeout.total_seconds()
-        self._stable_for = stable_for.total_seconds()
+    def __init__(self, name: str, stable_for: timedelta, *, version: int, changed: bool) -> None:
+        self.name = name
+        self._stable_for = stable_for
         self._version = version
         self._changed = changed
         self._earlier: frozenset[tuple[str, int]] | None = None
-        self.converged_at: float | None = None
-        self._converged_since: datetime | None = None
         self.view: ServiceView | None = None
+        self.stable_at: float | None = None
+        """The monotonic time at which the period of stability ends, while converged."""
+        self.is_watched = False
+        """True if no view can have been missed since the last one."""
 
-    def observe(self, view: ServiceView) -> bool:
-        """Records a view. Returns True when done, or raises ServiceWaitFailed if it cannot
-        succeed.
-        """
-        self.view = view
+    def observe(self, view: ServiceView) -> None:
+        """Records a view. Raises ServiceWaitFailed if the service cannot become stable."""
+        is_uninterrupted = self._is_uninterrupted(view)
+        self.view, self.is_watched = view, True
         if view.service.removing:
-            raise ServiceWaitFailed(f"{view.service.spec.name}: is being removed", view)
+            raise ServiceWaitFailed(f"{self.name}: is being removed", view)
         if view.service.version < self._version:
-            return False
+            self.stable_at = None
+            return
         if self._earlier is None:
             self._earlier = earlier_failures(view, changed=self._changed)
         if not view.status.converged:
-            self.converged_at = None
+            self.stable_at = None
             if has_failed(view, self._earlier):
-                name = view.service.spec.name
-                raise ServiceWaitFailed(f"{name}: {view.status.reason}", view)
-            return False
-        if self.converged_at is None or view.status.converged_since != self._converged_since:
-            self._converged_since = view.status.converged_since
-            self.converged_at = time.monotonic() - self._converged_before(view)
-        return self.is_stable()
+                raise ServiceWaitFailed(f"{self.name}: {view.status.reason}", view)
+        elif self.stable_at is None or not is_uninterrupted:
+            left = self._stable_for.total_seconds() - self._converged_before(view)
+            self.stable_at = time.monotonic() + left
 
     def is_stable(self) -> bool:
         """Returns True if the service has been converged for long enough."""
-        return (
-            self.converged_at is not None
-            and time.monotonic() >= self.converged_at + self._stable_for
-        )
+        return self.stable_at is not None and time.monotonic() >= self.stable_at
 
-    def stream_timeout(self) -> float:
-        """Returns the timeout for the next watch stream, in seconds."""
-        ends = [self._deadline, time.monotonic() + _REOPEN_INTERVAL]
-        if self.converged_at is not None:
-            ends.append(self.converged_at + self._stable_for)
-        return max(0.05, min(ends) - time.monotonic())
+    def reason(self) -> str:
+        """Returns why the wait has not succeeded."""
+        if self.view is None or self.is_stable():
+            return "no manager responded"
+        if self.view.service.version < self._version:
+            return "the manager has not seen the change yet"
+        too_short = f"its tasks have been ready for less than {format_duration(self._stable_for)}"
+        return self.view.status.reason or too_short
 
-    def check_deadline(self, name: str, last_error: str) -> None:
-        """Raises ServiceWaitFailed if the deadline has passed."""
-        if time.monotonic() < self._deadline:
-            return
-        reason = last_error or (self.view.status.reason if self.view else "")
-        after = format_duration(self._timeout)
-        reason = reason or "no manager responded"
-        raise ServiceWaitFailed(f"{name}: not running after {after}: {reason}", self.view)
+    def _is_uninterrupted(self, view: ServiceView) -> bool:
+        """Returns True if the tasks have stayed ready from the last view to this one.
+
+        A task that was unhealthy for a while does not change `converged_since`, only its version.
+        """
+        last = self.view
+        if last is None or last.status.converged_since != view.status.converged_since:
+            return False
+        return self.is_watched or _task_versions(last) == _task_versions(view)
 
     def _converged_before(self, view: ServiceView) -> float:
         """Returns how long the service was already converged, in seconds. Clocks may be skewed."""
@@ -208,6 +269,10 @@ class _Wait:
             return 0.0
         ran = (datetime.now(UTC) - view.status.converged_since).total_seconds()
         return max(0.0, ran)
+
+
+def _task_versions(view: ServiceView) -> dict[str, int]:
+    return {task.id: task.version for task in view.tasks if task.wanted}
 
 
 # These names were released and remain as aliases.

@@ -181,10 +181,8 @@ def apply(
     awaited = waves.required_conditions(converted.dependencies)
 
     def wait_for(services: Iterable[ServiceApplied], wave: Collection[str]) -> None:
-        for each in services:
-            if each.after.name in wave and each.after.name in awaited:
-                condition = awaited[each.after.name]
-                wait_for_condition(client, each, condition, timeout, on_service, on_rollout)
+        own = [each for each in services if each.after.name in wave]
+        wait_for_conditions(client, own, awaited, timeout, on_service, on_rollout)
 
     if not planned.changed:
         result = begin(declaration, ownership)
@@ -397,27 +395,54 @@ def _merge_results(
 # ------------------------------------------------------------------ waiting
 
 
-def wait_for_condition(
+def wait_for_conditions(
+    client: Client,
+    applied: Iterable[ServiceApplied],
+    conditions: Mapping[str, DependencyCondition],
+    timeout: timedelta,
+    on_service: waits.Progress | None,
+    on_rollout: rollouts.Progress | None,
+) -> None:
+    """Waits until the applied services meet their conditions, if any. `timeout` is for each.
+
+    The jobs that must complete are run at the same time, because applying a job does not start it.
+    """
+    healthy, others, started_runs = [], [], {}
+    for each in applied:
+        name, condition = each.after.name, conditions.get(each.after.name)
+        if each.after.is_job:
+            if condition is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY:
+                started_runs[name] = client.run_job(name).view.run.number
+        elif condition is DependencyCondition.SERVICE_HEALTHY:
+            healthy.append(each)
+        elif condition is not None:
+            others.append((each, condition))
+    try:
+        rollouts.wait_all_applied(
+            client,
+            healthy,
+            timeout=timeout,
+            timeout_is_per_service=True,
+            on_service=on_service,
+            on_rollout=on_rollout,
+        )
+    except rollouts.RolloutWaitFailed as error:
+        raise rollouts.explained(client, error) from None
+    for each, condition in others:
+        _wait_started_or_completed(client, each, condition, timeout, on_service)
+    for name, number in started_runs.items():
+        view = runs.wait_run(client, name, number, timeout=timeout)
+        if failure := runs.failure(view):
+            raise runs.RunWaitFailed(failure, view)
+
+
+def _wait_started_or_completed(
     client: Client,
     applied: ServiceApplied,
     condition: DependencyCondition,
     timeout: timedelta,
     on_service: waits.Progress | None,
-    on_rollout: rollouts.Progress | None,
 ) -> None:
-    """Waits until an applied service meets the condition. A job is run for it."""
-    if applied.after.is_job:
-        if condition is DependencyCondition.SERVICE_COMPLETED_SUCCESSFULLY:
-            _run_job(client, applied.after.name, timeout)
-        return
-    if condition is DependencyCondition.SERVICE_HEALTHY:
-        try:
-            rollouts.wait_applied(
-                client, applied, timeout=timeout, on_service=on_service, on_rollout=on_rollout
-            )
-        except rollouts.RolloutWaitFailed as error:
-            raise rollouts.explained(client, error) from None
-        return
     name = applied.after.name
     is_met = _has_started if condition is DependencyCondition.SERVICE_STARTED else _has_completed
 
@@ -445,14 +470,6 @@ def wait_for_condition(
             earlier = waits.earlier_failures(view, changed=applied.changed)
         if waits.has_failed(view, earlier):
             raise waits.ServiceWaitFailed(f"{name}: {view.status.reason}", view)
-
-
-def _run_job(client: Client, name: str, timeout: timedelta) -> None:
-    """Runs a job that other services wait for, because applying a job does not start it."""
-    number = client.run_job(name).view.run.number
-    view = runs.wait_run(client, name, number, timeout=timeout)
-    if failure := runs.failure(view):
-        raise runs.RunWaitFailed(failure, view)
 
 
 def _has_started(view: ServiceView) -> bool:

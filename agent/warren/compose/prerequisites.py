@@ -120,10 +120,9 @@ def provide(
     applied = deploy.apply(
         client, part, services, ownership, planned, timeout=timeout, on_service=on_service
     )
-    for each in applied.services:
-        if each.after.name in conditions and not _has_succeeded(client, each.after):
-            condition = conditions[each.after.name]
-            deploy.wait_for_condition(client, each, condition, timeout, on_service, None)
+    awaited = (each for each in applied.services if each.after.name in conditions)
+    pending = [each for each in awaited if not _has_succeeded(client, each.after)]
+    deploy.wait_for_conditions(client, pending, conditions, timeout, on_service, None)
 
 
 def _has_succeeded(client: Client, spec: ServiceSpec) -> bool:

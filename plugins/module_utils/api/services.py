@@ -4,7 +4,7 @@
 
 from __future__ import annotations
 
-import time
+from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
@@ -16,14 +16,14 @@ from ansible_collections.warren.core.plugins.module_utils.api.warren import Warr
 try:
     from warren.client import rollouts, waits
     from warren.client.readiness import route_waits
-    from warren.model.errors import NotFound, WaitFailed
+    from warren.model.errors import NotFound, WaitFailed, WarrenError
     from warren.model.manifest import service_to_dict
     from warren.reports import change_reports, rollout_reports, route_reports, service_reports
 except ImportError as error:
     imports.failed(error)
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from warren.client import Client
     from warren.client.builds import BuildResult
@@ -62,29 +62,17 @@ def results_of(
 ) -> list[dict[str, Any]]:
     """Returns a result for each service. With `wait`, first waits until all are running.
 
-    A failed wait fails the module, with the results so far and the last observed state.
+    A failed wait fails the module, with the last observed state of each service.
     """
-    if module.check_mode:
-        return [
-            _result(module, client, each, _existing(client, each.after.name)) for each in applied
-        ]
-    results: list[dict[str, Any]] = []
-    deadline = time.monotonic() + module.params["wait_timeout"]
-    if module.params["wait"]:
+    views: dict[str, ServiceView] = {}
+    if module.params["wait"] and not module.check_mode:
         wait_routes(module, client, applied)
-    for each in applied:
         try:
-            view = _view(module, client, each, deadline)
-        except waits.ServiceWaitFailed as error:
-            results.append(_result(module, client, each, error.view))
-            _fail_waiting(module, error, results)
-        except rollouts.RolloutWaitFailed as error:
-            view = _existing(client, each.after.name)
-            results.append(_result(module, client, each, view))
-            error = rollouts.explained(client, error)
-            _fail_waiting(module, error, results, logs=logs(error))
-        results.append(_result(module, client, each, view))
-    return results
+            _wait_running(module, client, applied, views)
+        except (waits.ServiceWaitFailed, rollouts.RolloutWaitFailed) as error:
+            _fail_waiting(module, client, applied, views, error)
+    _read_missing(module, client, applied, views)
+    return _results(module, client, applied, views)
 
 
 def wait_routes(
@@ -129,20 +117,22 @@ def current_of_all(client: Client, views: Sequence[ServiceView]) -> list[dict[st
     routes = client.list_routes() if any(spec.routes for spec in specs) else ()
     published = any(port.published for spec in specs for port in spec.ports)
     nodes = client.list_nodes() if published else ()
-    return [_current(view, nodes, routes) for view in views]
+    inline: dict[str, list[RouteView]] = {}
+    for route in routes:
+        if not route.spec.name:  # Only a standalone route has a name.
+            inline.setdefault(route.spec.service, []).append(route)
+    return [_current(view, nodes, inline.get(view.service.spec.name, ())) for view in views]
 
 
 def _current(
     view: ServiceView, nodes: tuple[NodeView, ...], routes: Sequence[RouteView]
 ) -> dict[str, Any]:
-    spec = view.service.spec
-    own = [each for each in routes if _is_inline_route(each, spec)] if spec.routes else []
     return {
         "service": service_reports.report(view),
         "tasks": service_reports.tasks(view),
         "rollout": rollout_reports.rollout(view.rollout) if view.rollout is not None else {},
         "endpoints": service_reports.endpoints(view, nodes),
-        "routes": [route_reports.report(each) for each in own],
+        "routes": [route_reports.report(each) for each in routes],
     }
 
 
@@ -173,11 +163,6 @@ def _rollout_suffix(rollout: dict[str, Any]) -> str:
     return f", rollout {state}{share if rollout['weight'] is not None else ''}"
 
 
-def _is_inline_route(view: RouteView, spec: ServiceSpec) -> bool:
-    """Returns True if the route is defined inline in the service, not as a standalone object."""
-    return view.spec.service == spec.name and not view.spec.name
-
-
 def logs(error: rollouts.RolloutWaitFailed) -> list[dict[str, Any]]:
     """Returns the last log lines of the tasks that caused a rollout to fail."""
     return [
@@ -185,25 +170,55 @@ def logs(error: rollouts.RolloutWaitFailed) -> list[dict[str, Any]]:
     ]
 
 
-def _existing(client: Client, name: str) -> ServiceView | None:
-    try:
-        return client.get_service(name)
-    except NotFound:
-        return None
+def _wait_running(
+    module: WarrenModule,
+    client: Client,
+    applied: Sequence[ServiceApplied],
+    views: dict[str, ServiceView],
+) -> None:
+    """Waits for the services, and keeps the last view of each in `views`."""
+
+    def keep(view: ServiceView) -> None:
+        views[view.service.spec.name] = view
+
+    timeout = timedelta(seconds=module.params["wait_timeout"])
+    rollouts.wait_all_applied(client, applied, timeout=timeout, on_service=keep)
 
 
-def _view(
-    module: WarrenModule, client: Client, applied: ServiceApplied, deadline: float
-) -> ServiceView:
-    if not module.params["wait"]:
-        return client.get_service(applied.after.name)
-    remaining = timedelta(seconds=max(0.0, deadline - time.monotonic()))
-    view, _rollout = rollouts.wait_applied(client, applied, timeout=remaining)
-    return view
+def _read_missing(
+    module: WarrenModule,
+    client: Client,
+    applied: Sequence[ServiceApplied],
+    views: dict[str, ServiceView],
+) -> None:
+    """Adds the services that `views` lacks. After a dry run, some do not exist."""
+    for each in applied:
+        if each.after.name not in views:
+            try:
+                views[each.after.name] = client.get_service(each.after.name)
+            except NotFound:
+                if not module.check_mode:
+                    raise
+
+
+def _results(
+    module: WarrenModule,
+    client: Client,
+    applied: Sequence[ServiceApplied],
+    views: Mapping[str, ServiceView],
+) -> list[dict[str, Any]]:
+    by_name = dict(zip(views, current_of_all(client, list(views.values())), strict=True))
+    return [
+        _result(module, each, views.get(each.after.name), by_name.get(each.after.name))
+        for each in applied
+    ]
 
 
 def _result(
-    module: WarrenModule, client: Client, applied: ServiceApplied, view: ServiceView | None
+    module: WarrenModule,
+    applied: ServiceApplied,
+    view: ServiceView | None,
+    state: dict[str, Any] | None,
 ) -> dict[str, Any]:
     """Builds a service's result, which has the same keys on success, on failure and in check
     mode.
@@ -212,7 +227,7 @@ def _result(
         module.warn(f"service {applied.after.name}: {warning}")
     for warning in applied.warnings:
         module.warn(f"service {warning}")
-    now = current(client, view) if view else dict(EMPTY_RESULT)
+    now = state or dict(EMPTY_RESULT)
     for route in now["routes"] if applied.changed else ():
         for problem in route["problems"]:
             module.warn(f"route {route['id']}: {problem}")
@@ -232,9 +247,20 @@ def _result(
 
 
 def _fail_waiting(
-    module: WarrenModule, error: WaitFailed, results: list[dict[str, Any]], **more: Any
+    module: WarrenModule,
+    client: Client,
+    applied: Sequence[ServiceApplied],
+    views: dict[str, ServiceView],
+    error: WaitFailed,
 ) -> None:
     """Fails the module. A single service's result is top-level, and several go under `services`."""
+    with suppress(WarrenError):  # The wait may have failed because no manager responds.
+        _read_missing(module, client, applied, views)
+    results = _results(module, client, applied, views)
+    more = {}
+    if isinstance(error, rollouts.RolloutWaitFailed):
+        error = rollouts.explained(client, error)
+        more["logs"] = logs(error)
     diff = [result.pop("diff") for result in results]
     changed = any(result["changed"] for result in results)
     if "services" in module.params:

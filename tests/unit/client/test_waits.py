@@ -161,3 +161,72 @@ def test_a_timeout_reports_a_service_that_is_not_removed(
 
     with pytest.raises(ServiceWaitFailed, match=r"^web: not removed after 200ms"):
         waits.wait_service_gone(client, "web", timeout=SHORT)
+
+
+def converged_group(client: Client, manager: InMemoryManager) -> waits.WaitGroup:
+    """Returns a group that has seen the services a and b converged."""
+    group = waits.WaitGroup(client, timeout=LONG, stable_for=SHORT)
+    for name in "ab":
+        manager.put(ServiceSpec(name=name, image="web:1"))
+        group.wait_converged(name)
+    return group
+
+
+def test_the_time_in_which_another_service_is_watched_counts_as_stable(
+    client: Client, manager: InMemoryManager
+) -> None:
+    group = converged_group(client, manager)
+    waits.wait_service(client, "b", timeout=LONG, stable_for=SHORT)
+    manager.calls.clear()
+
+    views = group.wait_stable()
+
+    assert (list(views), manager.calls) == (["a", "b"], ["WatchService"] * 2)
+
+
+def test_a_service_that_was_unhealthy_while_it_was_not_watched_begins_again(
+    client: Client, manager: InMemoryManager
+) -> None:
+    group = converged_group(client, manager)
+    waits.wait_service(client, "b", timeout=LONG, stable_for=SHORT)
+    manager.change_task("a.1", health=Health.UNHEALTHY)
+    manager.change_task("a.1", health=Health.HEALTHY)
+
+    assert list(group.wait_stable()) == ["b", "a"]
+
+
+def test_a_service_that_fails_while_it_is_not_watched_fails_the_wait(
+    client: Client, manager: InMemoryManager
+) -> None:
+    group = converged_group(client, manager)
+    manager.change_task("b.1", state=TaskState.FAILED, exit_code=1)
+
+    with pytest.raises(ServiceWaitFailed, match=r"^b: "):
+        group.wait_stable()
+
+
+def test_a_service_is_not_stable_if_no_manager_confirms_it(
+    client: Client, manager: InMemoryManager
+) -> None:
+    manager.put(ServiceSpec(name="web", image="web:1"))
+
+    def hang(_: ServiceView) -> None:
+        manager.faults.hanging = True
+
+    with pytest.raises(ServiceWaitFailed, match=r"^web: not running after 1s: no manager respon"):
+        waits.wait_service(
+            client, "web", timeout=timedelta(seconds=1), stable_for=SHORT, on_progress=hang
+        )
+
+
+def test_a_timeout_during_the_period_of_stability_says_so(
+    client: Client, manager: InMemoryManager
+) -> None:
+    manager.put(ServiceSpec(name="web", image="web:1"))
+
+    with pytest.raises(ServiceWaitFailed) as failure:
+        waits.wait_service(client, "web", timeout=timedelta(seconds=1), stable_for=LONG)
+
+    assert str(failure.value) == (
+        "web: not running after 1s: its tasks have been ready for less than 20s"
+    )

@@ -106,7 +106,7 @@ def wait_and_report(
         pruned = declarations.remove_late(client, pruned, options.wait_timeout, reapply=reapply)
     if options.output == "table":
         for each in declarations.outcomes(applied):
-            if each.answer not in applied.services:
+            if each.kind is not ObjectKind.SERVICE:
                 followers = [name for name in each.rollouts if name in started]
                 more = f", {rollouts.followers_text(followers, last)}" if followers else ""
                 print(f"{each}: {deploy.result_status(each.answer)}{more}")

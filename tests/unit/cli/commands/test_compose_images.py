@@ -268,9 +268,9 @@ def test_up_waits_long_enough_to_report_the_rollback_of_an_unhealthy_version(
 
     def wait(client, applied, *, timeout, **_):
         timeouts.append(timeout)
-        return client.get_service(applied.after.name), None
+        return [(client.get_service(each.after.name), None) for each in applied]
 
-    monkeypatch.setattr(rollouts, "wait_applied", wait)
+    monkeypatch.setattr(rollouts, "wait_all_applied", wait)
     up(environment={"A": "1"})
 
     assert timeouts[0] > UpdatePolicy().progress_deadline + timedelta(minutes=1)

@@ -25,7 +25,8 @@ AFTER_MIGRATION = "depends_on: {migrate: {condition: service_completed_successfu
 @pytest.fixture(autouse=True)
 def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setitem(waits.wait_service.__kwdefaults__ or {}, "stable_for", timedelta())
+    for wait in (waits.wait_service, waits.WaitGroup.__init__):
+        monkeypatch.setitem(wait.__kwdefaults__ or {}, "stable_for", timedelta())
 
 
 def up(warren: Run, *services: str, options: tuple[str, ...] = ()) -> CliResult:
@@ -105,7 +106,7 @@ def test_up_reports_a_new_secret_that_was_rolled_out_before_the_turn_of_its_serv
     def finish_rollout(*_: object) -> None:
         manager.wait_until(lambda state: state.services["shop-web"].live_rollout is None)
 
-    monkeypatch.setattr(deploy, "wait_for_condition", finish_rollout)
+    monkeypatch.setattr(deploy, "wait_for_conditions", finish_rollout)
 
     assert "shop-web: changed, revision 2" in warren("compose", "up").out
 

@@ -23,7 +23,8 @@ LOST = f"web: the data of web.1 in {HTML} is discarded"
 @pytest.fixture(autouse=True)
 def directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setitem(waits.wait_service.__kwdefaults__, "stable_for", timedelta())
+    for wait in (waits.wait_service, waits.WaitGroup.__init__):
+        monkeypatch.setitem(wait.__kwdefaults__ or {}, "stable_for", timedelta())
 
 
 @pytest.fixture

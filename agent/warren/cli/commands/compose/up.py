@@ -147,8 +147,10 @@ def _wait_and_report(options: Options, client: "Client", applied: "DeclarationAp
 
     def add_urls(views: Sequence["ServiceView"]) -> list[dict[str, Any]]:
         found.extend(urls.read(client, views))
-        names = (view.service.spec.name for view in views)
-        return [{"urls": [each for each in found if each["service"] == name]} for name in names]
+        by_service: dict[str, list[dict[str, Any]]] = {v.service.spec.name: [] for v in views}
+        for each in found:
+            by_service[each["service"]].append(each)
+        return [{"urls": own} for own in by_service.values()]
 
     code = apply.wait_and_report(options, client, applied, more_keys=add_urls)
     common.print_text(options, *map(url_reports.line, found))

@@ -1,0 +1,8 @@
+---
+minor_changes:
+  - Deployments - ``warren apply``, ``warren compose up``, ``warren compose start`` and the modules wait for all services
+    at once, instead of two seconds for each. The jobs that a Compose service depends on run at the same time.
+bugfixes:
+  - Deployments - a wait no longer reports ``no manager responded`` for tasks that became ready just before the timeout,
+    and no longer succeeds if the managers stop responding during the two seconds for which tasks must stay ready.
+  - warren_apply, warren_compose - after a failed wait, ``services``, ``changed`` and the diff cover all services.
