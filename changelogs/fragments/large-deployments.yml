@@ -6,3 +6,5 @@ bugfixes:
   - Deployments - a wait no longer reports ``no manager responded`` for tasks that became ready just before the timeout,
     and no longer succeeds if the managers stop responding during the two seconds for which tasks must stay ready.
   - warren_apply, warren_compose - after a failed wait, ``services``, ``changed`` and the diff cover all services.
+  - Compose - if ``up``, ``down``, ``stop`` or ``restart`` fails or is interrupted, the tasks that keep running no longer
+    keep the timeout of ``-t``.

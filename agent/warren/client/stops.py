@@ -4,7 +4,8 @@ The CLI and the Ansible modules share this. Each function makes a dry run for al
 that a refusal changes nothing.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass
 from datetime import timedelta
 
@@ -12,6 +13,7 @@ from warren.client import restarts, waits, watching
 from warren.client.answers import ServiceRestarted, ServicesActed
 from warren.client.client import Client
 from warren.client.dry_run import plan_warnings
+from warren.model.errors import NotFound, WarrenError
 from warren.model.stops import start_order
 from warren.model.units import format_duration
 from warren.model.views import ServiceView
@@ -61,12 +63,12 @@ def stop(client: Client, views: Iterable[ServiceView], settings: Settings) -> tu
     """Stops the services, those that depend on others first."""
     order = _order(views)[::-1]
     planned = tuple(_plan(client.stop_service, name, "stopped", settings) for name in order)
-    set_timeouts(client, order, settings.stop_timeout, dry_run=settings.dry_run)
-    if not settings.dry_run:
-        for name in order:
-            client.stop_service(name)
-        for name in order if settings.wait else ():
-            _wait_stopped(client, name, settings)
+    with timeouts(client, order, settings):
+        if not settings.dry_run:
+            for name in order:
+                client.stop_service(name)
+            for name in order if settings.wait else ():
+                _wait_stopped(client, name, settings)
     return planned
 
 
@@ -98,32 +100,64 @@ def restart(
         _plan(request, name, "started" if name in stopped else "restarted", settings)
         for name in order
     )
-    set_timeouts(client, order, settings.stop_timeout, dry_run=True)
+    check_timeouts(client, order, settings.stop_timeout)
     for each in () if settings.dry_run else planned:
-        set_timeouts(client, (each.name,), settings.stop_timeout)
-        request(each.name)
-        if settings.wait:
-            _wait_running(client, [each], settings)
+        with timeouts(client, (each.name,), settings):
+            request(each.name)
+            if settings.wait:
+                _wait_running(client, [each], settings)
     return planned
 
 
-def set_timeouts(
-    client: Client, names: Iterable[str], timeout: timedelta | None, *, dry_run: bool = False
-) -> None:
-    """Gives the current tasks of the services this time to exit, if there is a `timeout`."""
+def check_timeouts(client: Client, names: Iterable[str], timeout: timedelta | None) -> None:
+    """Raises an error if the cluster would refuse this stop timeout for one of the services."""
     if timeout is not None:
         for name in names:
-            client.set_stop_timeout(name, timeout, dry_run=dry_run)
+            client.set_stop_timeout(name, timeout, dry_run=True)
 
 
-def set_stack_timeout(client: Client, stack: str, timeout: timedelta, *, dry_run: bool) -> None:
-    """Calls `set_timeouts` for the services that a removal of the stack ends."""
-    names = [
-        view.service.spec.name
-        for view in client.list_services(summary=True)
-        if (owner_of(view) or view.service.spec.stack) == stack
-    ]
-    set_timeouts(client, names, timeout, dry_run=dry_run)
+@contextmanager
+def timeouts(client: Client, names: Sequence[str], settings: Settings) -> Iterator[None]:
+    """Gives the current tasks of the services the stop timeout, for a block that ends them.
+
+    If the block fails, the tasks that keep running get their `stop_grace_period` back, because a
+    short timeout could cost them data when they stop later.
+    """
+    check_timeouts(client, names, settings.stop_timeout)
+    periods: dict[str, timedelta] = {}
+    try:
+        if settings.stop_timeout is not None and not settings.dry_run:
+            for name in names:
+                # The period is noted first, because a request may take effect even if it fails.
+                periods[name] = client.get_service(name).service.spec.stop_grace_period
+                client.set_stop_timeout(name, settings.stop_timeout)
+        yield
+    except BaseException:
+        _restore_periods(client, periods, settings.on_warning)
+        raise
+
+
+def stack_timeouts(client: Client, stack: str, settings: Settings) -> AbstractContextManager[None]:
+    """Is `timeouts` for the services that a removal of the stack ends."""
+    views = client.list_services(summary=True)
+    own = (view for view in views if (owner_of(view) or view.service.spec.stack) == stack)
+    return timeouts(client, [view.service.spec.name for view in own], settings)
+
+
+def _restore_periods(
+    client: Client, periods: dict[str, timedelta], warn: Callable[[str], None]
+) -> None:
+    for index, (name, period) in enumerate(periods.items()):
+        try:
+            with suppress(NotFound):
+                service = client.get_service(name).service
+                if not service.stopped and not service.removing:
+                    # After a failed update, there may be tasks of both revisions.
+                    client.set_stop_timeout(name, max(period, service.spec.stop_grace_period))
+        except WarrenError as error:
+            left = ", ".join(list(periods)[index:])
+            warn(f"the current tasks of {left} may keep the stop timeout: {error}")
+            return
 
 
 def _order(views: Iterable[ServiceView]) -> tuple[str, ...]:

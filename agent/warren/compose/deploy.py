@@ -175,7 +175,7 @@ def apply(
     This does not wait for the last wave. Raises WaitFailed if a service of an earlier wave does not
     meet its condition.
     """
-    begin = partial(side_effects.apply, client, converted.selection, planned)
+    begin = partial(side_effects.apply, client, converted.selection)
     names = [each.spec.name for each in declaration.services]
     order = waves.waves(names, converted.dependencies)
     awaited = waves.required_conditions(converted.dependencies)

@@ -1,12 +1,10 @@
 """Makes the changes of a `Selection` that its manifests do not have."""
 
-from contextlib import suppress
-
 from warren.client import Client, declarations, stops
 from warren.client.answers import DeclarationApplied
 from warren.compose.converting.projects import Selection
 from warren.model.declarations import Declaration, Declared, Ownership
-from warren.model.errors import FailedPrecondition, WarrenError
+from warren.model.errors import FailedPrecondition
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import replace
 from warren.model.services import ServiceSpec
@@ -21,7 +19,7 @@ def check(client: Client, selection: Selection, planned: DeclarationApplied) -> 
                 f"{each} has changed, which would also replace the tasks of {others}: deploy "
                 "these services too"
             )
-    stops.set_timeouts(client, _ending(selection, planned), selection.stop_timeout, dry_run=True)
+    stops.check_timeouts(client, ending(selection, planned), selection.stop_timeout)
     for name, callers in selection.allow_from.items():
         spec = ServiceSpec(name=name, image="", allow_from=callers)
         client.apply_service(spec, ("allow_from",), dry_run=True)
@@ -30,11 +28,10 @@ def check(client: Client, selection: Selection, planned: DeclarationApplied) -> 
 def apply(
     client: Client,
     selection: Selection,
-    planned: DeclarationApplied,
     declaration: Declaration,
     ownership: Ownership,
 ) -> DeclarationApplied:
-    """Sets the stop timeouts, and applies the declaration with the new callers in one transaction.
+    """Applies the declaration with the new callers in one transaction.
 
     The result has only the declaration's own services, so that no other is started or awaited.
     """
@@ -45,16 +42,7 @@ def apply(
         spec = replace(own.spec, allow_from=callers)
         services[name] = replace(own, spec=spec, fields=(*own.fields, "allow_from"))
     declaration = replace(declaration, services=tuple(services.values()))
-    ending = _ending(selection, planned) if selection.stop_timeout is not None else []
-    try:
-        stops.set_timeouts(client, ending, selection.stop_timeout)
-        applied = client.apply_declaration(declaration, ownership)
-    except WarrenError:
-        for name in ending:  # These tasks keep running, and a short timeout could cost them data.
-            with suppress(WarrenError):
-                spec = client.get_service(name).service.spec
-                client.set_stop_timeout(name, spec.stop_grace_period)
-        raise
+    applied = client.apply_declaration(declaration, ownership)
     own_results = (each for each in applied.services if each.after.name not in others)
     return replace(applied, services=tuple(own_results))
 
@@ -70,7 +58,7 @@ def added_to(applied: DeclarationApplied, selection: Selection) -> DeclarationAp
     )
 
 
-def _ending(selection: Selection, planned: DeclarationApplied) -> list[str]:
+def ending(selection: Selection, planned: DeclarationApplied) -> list[str]:
     """Returns the deployed services whose tasks get the stop timeout.
 
     The tasks that outlast a scale-down keep the timeout, so for these it may only be longer.

@@ -2,10 +2,11 @@
 
 import argparse
 from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import TYPE_CHECKING
 
-from warren.cli import common
+from warren.cli import common, termination
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import wait_options
 from warren.cli.output.progress import ProgressLine
@@ -41,6 +42,12 @@ def add_timeout_option(parser: argparse.ArgumentParser, name: str = "--stop-time
     )
 
 
+def allow_cleanup(options: Options) -> AbstractContextManager[None]:
+    """Returns a context in which SIGTERM leaves time to take back the timeout of `-t`."""
+    has_timeout = getattr(options, "stop_timeout", None) is not None
+    return termination.exit_on_sigterm() if has_timeout else nullcontext()
+
+
 def _run(verb: str, options: Options) -> int:
     from warren.client import stops
 
@@ -55,7 +62,7 @@ def act(
     """Runs an action of `client/stops.py`, and prints the outcome for each service."""
     from warren.client import stops
 
-    with ProgressLine() as progress:
+    with allow_cleanup(options), ProgressLine() as progress:
         settings = stops.Settings(
             dry_run=options.dry_run,
             wait=not options.detach,

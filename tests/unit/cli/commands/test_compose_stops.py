@@ -1,14 +1,17 @@
 """Tests `warren compose stop`, `start` and `restart`."""
 
 import json
+import signal
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
 import yaml
+from warren.client import Client
 from warren.core.problems import jobs, routes, services
 from warren.core.views.object_views import service_status
+from warren.model.errors import Unavailable
 from warren.state.cluster import ClusterState
 
 from tests.harness.in_memory.manager import InMemoryManager
@@ -242,3 +245,54 @@ def test_ls_and_ps_leave_out_what_is_stopped_unless_asked(
     assert (partly, exited) == ([["db"], ["db", "web"], [*db]], ["web"])
     assert row == ["running,", "1", "stopped"]
     assert (listed("ls", "-q"), listed("ls", "-aq")) == ([], ["shop"])
+
+
+def periods(manager: InMemoryManager) -> dict[str, timedelta]:
+    tasks = manager.state.tasks.values()
+    return {task.id: task.template.stop_grace_period for task in tasks if task.wanted}
+
+
+@pytest.mark.parametrize(
+    ("command", "method"),
+    [("stop", "stop_service"), ("restart", "restart_service"), ("down", "apply_declaration")],
+)
+@pytest.mark.parametrize("error", [Unavailable("no leader"), KeyboardInterrupt(), signal.SIGTERM])
+def test_a_command_that_fails_leaves_no_stop_timeout(
+    warren: Run,
+    manager: InMemoryManager,
+    monkeypatch: pytest.MonkeyPatch,
+    command: str,
+    method: str,
+    error: BaseException | signal.Signals,
+) -> None:
+    deploy(warren, manager)
+    before, request = periods(manager), getattr(Client, method)
+
+    def fail(*arguments: Any, dry_run: bool = False, **more: Any) -> Any:
+        if dry_run:
+            return request(*arguments, dry_run=True, **more)
+        if isinstance(error, signal.Signals):
+            assert callable(signal.getsignal(error)), "the signal would kill the process"
+            return signal.raise_signal(error)
+        raise error
+
+    monkeypatch.setattr(Client, method, fail)
+
+    ran = warren("compose", command, "-t", "0")
+
+    assert (ran.code != 0, periods(manager)) == (True, before)
+
+
+@pytest.mark.parametrize("failing", ["db", "web"])
+def test_a_wave_that_fails_leaves_no_stop_timeout(
+    warren: Run, manager: InMemoryManager, failing: str
+) -> None:
+    deploy(warren, manager)
+    before = {task: periods(manager)[task] for task in live(manager.state, "web")}
+    changed = {"web": SERVICES["web"] | {"image": "web:2"}}
+    write(**changed | {failing: SERVICES[failing] | {"image": "hangs"}})
+
+    ran = warren("compose", "up", "-t", "0", "--wait-timeout", "1s")
+
+    assert ran.code != 0
+    assert {task: periods(manager)[task] for task in before} == before

@@ -26,9 +26,14 @@ def down(options: Options) -> int:
     from warren.client import stops
 
     options.stack = selection.stack_name(options)
-    if options.stop_timeout is not None:
-        with common.client(options) as client:
-            stops.set_stack_timeout(
-                client, options.stack, options.stop_timeout, dry_run=options.dry_run
-            )
-    return stack.rm(options)
+    if options.stop_timeout is None:
+        return stack.rm(options)
+    settings = stops.Settings(
+        dry_run=options.dry_run, stop_timeout=options.stop_timeout, on_warning=common.print_stderr
+    )
+    with (
+        service_stops.allow_cleanup(options),
+        common.client(options) as client,
+        stops.stack_timeouts(client, options.stack, settings),
+    ):
+        return stack.rm(options)

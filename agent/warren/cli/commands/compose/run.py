@@ -3,14 +3,12 @@
 import argparse
 import secrets
 import shlex
-import signal
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from warren.cli import common
+from warren.cli import common, termination
 from warren.cli.commands import execute
 from warren.cli.commands.compose import conversion, pull, selection
 from warren.cli.common import Options, Subparsers
@@ -147,12 +145,11 @@ def _prepare(
 @contextmanager
 def _temporary(client: "Client", job: "Declaration") -> Iterator[None]:
     """Creates the job for the block. If this process cannot remove it, the leader does."""
-    before = signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     try:
-        client.apply_declaration(job)
-        yield
+        with termination.exit_on_sigterm():
+            client.apply_declaration(job)
+            yield
     finally:
-        signal.signal(signal.SIGTERM, before)
         with suppress(WarrenError):
             _remove(client, job)
 

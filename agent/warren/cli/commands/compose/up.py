@@ -62,9 +62,9 @@ def _add_selection_options(parser: argparse.ArgumentParser) -> None:
 
 def up(options: Options) -> int:
     """Prints the notes and the plan, then deploys in `depends_on` order."""
-    from warren.client import builds, declaration_files
+    from warren.client import builds, declaration_files, stops
     from warren.compose import deploy as compose_deploying
-    from warren.compose import selections
+    from warren.compose import selections, side_effects
     from warren.model import declarations
 
     choices = _choices(options)
@@ -95,23 +95,30 @@ def up(options: Options) -> int:
         printed = [warning for each in plan.services for warning in each.warnings]
         for warning in printed:
             common.print_stderr(warning)
-        with ProgressLine() as progress:
-            applied = compose_deploying.apply(
-                client,
-                converted,
-                declaration,
-                ownership,
-                planned,
-                timeout=options.wait_timeout,
-                on_service=progress.report,
-                on_rollout=progress.report_rollout,
-                on_fill=lambda volume, size: progress.report_bytes(f"populating {volume}", size),
-            )
-        services = tuple(
-            replace(each, warnings=tuple(line for line in each.warnings if line not in printed))
-            for each in applied.services
-        )
-        return _wait_and_report(options, client, replace(applied, services=services))
+        settings = stops.Settings(stop_timeout=options.stop_timeout, on_warning=common.print_stderr)
+        ending = side_effects.ending(converted.selection, planned)
+        with service_stops.allow_cleanup(options), stops.timeouts(client, ending, settings):
+            with ProgressLine() as progress:
+                applied = compose_deploying.apply(
+                    client,
+                    converted,
+                    declaration,
+                    ownership,
+                    planned,
+                    timeout=options.wait_timeout,
+                    on_service=progress.report,
+                    on_rollout=progress.report_rollout,
+                    on_fill=lambda name, size: progress.report_bytes(f"populating {name}", size),
+                )
+            return _wait_and_report(options, client, _without_warnings(applied, set(printed)))
+
+
+def _without_warnings(applied: "DeclarationApplied", printed: set[str]) -> "DeclarationApplied":
+    services = tuple(
+        replace(each, warnings=tuple(line for line in each.warnings if line not in printed))
+        for each in applied.services
+    )
+    return replace(applied, services=services)
 
 
 def _choices(options: Options) -> "Choices":
