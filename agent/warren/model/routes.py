@@ -305,6 +305,11 @@ class Route:
         return self.tls is RouteTls.PASSTHROUGH and self.host == web_addresses.ANY_HOST
 
     @property
+    def tls_hosts(self) -> tuple[str, ...]:
+        """The hosts whose TLS handshake the route can affect. A default certificate affects `*`."""
+        return (self.host, web_addresses.ANY_HOST) if self.default_certificate else (self.host,)
+
+    @property
     def terminates_tls(self) -> bool:
         """True if ingress nodes need a certificate for the route."""
         return self.tls is RouteTls.AUTO

@@ -24,7 +24,14 @@ from warren.model.secrets import SecretKeys, VersionedConfig, VersionedSecret
 from warren.model.services import Service
 from warren.model.tasks import Task
 from warren.model.volumes import Volume
-from warren.state import custom_resource_index, mesh_index, node_index, service_index, task_index
+from warren.state import (
+    custom_resource_index,
+    mesh_index,
+    node_index,
+    route_index,
+    service_index,
+    task_index,
+)
 from warren.state.cache import Cached
 
 
@@ -146,6 +153,23 @@ class ClusterState(Cached):
     def holder_of_route(self, address: str) -> str:
         """Returns the service that has a route with this host and path, or an empty string."""
         return self._service_index().by_route.get(address, "")
+
+    def services_at_host(self, host: str) -> frozenset[str]:
+        """Returns the services that have a route with this host among its `tls_hosts`."""
+        return self._service_index().by_tls_host.get(host, frozenset())
+
+    def holders_in_stack(self, stack: str, name: str) -> frozenset[str]:
+        """Returns the services that have this DNS name in the stack."""
+        return self._service_index().by_stack_name.get(f"{stack}/{name}", frozenset())
+
+    def volume_users(self, source: str, *, per_slot: bool = False) -> frozenset[str]:
+        """Returns the services whose specs may mount the same volume as this mount source."""
+        return self._service_index().volume_users(source, per_slot=per_slot)
+
+    def standalone_routes(self) -> route_index.RouteIndex:
+        """Returns the names of the standalone routes by address, host and service."""
+        known = self.cache.newest(route_index.RouteIndex)
+        return self.cache.keep(route_index.advance(known, self.routes))
 
     def port_users(self, first: int, last: int) -> frozenset[str]:
         """Returns the names of the services that may use one of these ports on a node."""

@@ -7,7 +7,7 @@ one bucket and its row. A state with 100,000 tasks therefore applies a command a
 bucket only once.
 """
 
-from collections.abc import ItemsView, Iterator, Mapping, ValuesView
+from collections.abc import Callable, ItemsView, Iterable, Iterator, Mapping, ValuesView
 from itertools import chain
 from typing import Generic, TypeVar, overload
 from zlib import crc32
@@ -249,6 +249,23 @@ def _changes(
     for key, old in before.items():
         if key not in after:
             yield key, old, None
+
+
+def regrouped(
+    groups: Mapping[str, frozenset[str]],
+    changed: Iterable[tuple[str, V | None, V | None]],
+    groups_of: Callable[[V], Iterable[str]],
+) -> Mapping[str, frozenset[str]]:
+    """Updates an index, which has the keys of another mapping by group, with its `changes`."""
+    found: dict[str, frozenset[str]] = {}
+    for key, old, new in changed:
+        before = () if old is None else tuple(groups_of(old))
+        after = () if new is None else tuple(groups_of(new))
+        for group in set(before) ^ set(after) if before != after else ():
+            found[group] = found.get(group, groups.get(group, frozenset())) ^ {key}
+    if not found:
+        return groups
+    return updated(groups, {group: keys or None for group, keys in found.items()})
 
 
 def bucketed_if_large(mapping: Mapping[str, V]) -> Mapping[str, V]:

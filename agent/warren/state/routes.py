@@ -50,11 +50,18 @@ def all_routes(state: ClusterState) -> Iterator[RouteEntry]:
     """Yields all active routes: those of services first, then standalone ones, each sorted by
     name.
     """
-    for _, service in sorted(state.services.items()):
+    return held_by(state, state.services, state.routes)
+
+
+def held_by(
+    state: ClusterState, services: Iterable[str], names: Iterable[str]
+) -> Iterator[RouteEntry]:
+    """Yields those of `all_routes` that belong to these services or have these names."""
+    for service in (state.services[name] for name in sorted(services)):
         if not service.removing:
             yield from of_service(service.spec)
-    for name, stored in sorted(state.routes.items()):
-        yield standalone(stored.spec, name)
+    for name in sorted(names):
+        yield standalone(state.routes[name].spec, name)
 
 
 def conflict(state: ClusterState, requested: Iterable[RouteEntry]) -> str:
@@ -62,15 +69,13 @@ def conflict(state: ClusterState, requested: Iterable[RouteEntry]) -> str:
 
     All routes in `requested` have the same holder.
     """
-    requested = tuple(requested)
-    if not requested:
-        return ""
-    named = {stored.spec.address: f"route {name}" for name, stored in state.routes.items()}
     for each in requested:
-        service = state.holder_of_route(each.route.address)
-        for holder in (f"service {service}" if service else "", named.get(each.route.address, "")):
+        address = each.route.address
+        service, named = state.holder_of_route(address), state.standalone_routes().by_address
+        holders = (f"route {name}" for name in sorted(named.get(address, ())))
+        for holder in (f"service {service}" if service else "", *holders):
             if holder and holder != each.holder:
-                used = f"{each.route.address} is already used by {holder}"
+                used = f"{address} is already used by {holder}"
                 return f"{each.id}: {used}{_hint(each.route)}"
     return ""
 
@@ -87,8 +92,7 @@ def _hint(route: Route) -> str:
 
 def has_route(state: ClusterState, spec: ServiceSpec) -> bool:
     """Returns True if any route sends requests to the service."""
-    objects = (stored.spec.service for stored in state.routes.values())
-    return bool(spec.routes) or spec.name in objects
+    return bool(spec.routes) or spec.name in state.standalone_routes().by_service
 
 
 def secrets_of(route: Route) -> tuple[str, ...]:

@@ -198,9 +198,8 @@ def _check_writer(spec: ServiceSpec, volume: Volume, path: str) -> None:
 
 def _check_other_writers(spec: ServiceSpec, volume: Volume, state: ClusterState, path: str) -> None:
     name = volume.spec.name
-    for other in sorted(state.services):
-        service = state.services[other]
-        if other == spec.name or service.removing or not _may_write(service.spec, name):
+    for other in sorted(state.volume_users(name) - {spec.name}):
+        if not _may_write(state.services[other].spec, name):
             continue
         message = f"volume {name} is not shared, and service {other} already writes to it"
         raise FailedPrecondition(f"{path}.source: {message}")
@@ -217,9 +216,9 @@ def check_sharing(state: ClusterState, volume: Volume) -> None:
     """Raises FailedPrecondition if the services that write to the volume require it to be
     shared.
     """
-    for name in sorted(state.services):
+    for name in sorted(state.volume_users(volume.spec.name)):
         spec = state.services[name].spec
-        if state.services[name].removing or volume.spec.name not in mounts.writable_volumes(spec):
+        if volume.spec.name not in mounts.writable_volumes(spec):
             continue
         try:
             _check_writer(spec, volume, f"{name}.mounts")

@@ -107,13 +107,14 @@ def _conflict_candidates(state: ClusterState, route: Route) -> Iterator[routes.R
     """Yields the stored routes that can conflict with the TLS options of `route`."""
     is_special = route.tls is RouteTls.PASSTHROUGH or route.host == web_addresses.ANY_HOST
     is_shared = route.tls_from or route.tls_export_to
+    named = state.standalone_routes()
     if is_special or is_shared or route.client_ca_secret or route.default_certificate:
-        yield from routes.all_routes(state)
-        return
-    # Only a passthrough route can conflict, and its path is /. This avoids a scan of all services.
-    if service := state.holder_of_route(f"{route.host}/"):
-        yield from routes.of_service(state.services[service].spec)
-    yield from (routes.standalone(each.spec, name) for name, each in state.routes.items())
+        services = {name for host in route.tls_hosts for name in state.services_at_host(host)}
+        names = {name for host in route.tls_hosts for name in named.by_tls_host.get(host, ())}
+        return routes.held_by(state, services, names)
+    # Only a passthrough route can conflict, and its path is /. A host may have many other paths.
+    service, root = state.holder_of_route(f"{route.host}/"), named.by_address.get(f"{route.host}/")
+    return routes.held_by(state, (service,) if service else (), root or ())
 
 
 def _tls_conflict(wanted: routes.RouteEntry, other: routes.RouteEntry) -> str:

@@ -25,8 +25,8 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
 
 def taken_names(spec: ServiceSpec | ImportSpec, state: ClusterState) -> dict[str, str]:
     """Returns those of the spec's names that other services of its stack have, with each holder."""
-    services = (each.spec for each in state.services.values() if not each.removing)
-    return shared_names(spec, (each for each in services if not each.is_job))
+    holders = {name: state.holders_in_stack(spec.stack, name) for name in _names(spec)}
+    return {name: min(others) for name, all_ in holders.items() if (others := all_ - {spec.name})}
 
 
 def shared_names(

@@ -151,9 +151,8 @@ def _check_volumes(spec: ServiceSpec, mount: MountSpec, state: ClusterState, pat
     if any(mounts.is_slot_volume(mount, name) for name in mounts.writable_volumes(spec)):
         message = f"the volumes {mount.source}-<slot> cannot also be written through another mount"
         raise InvalidInput(message, path=path)
-    for name, other in sorted(state.services.items()):
-        if name == spec.name or other.removing:
-            continue
+    for name in sorted(state.volume_users(mount.source, per_slot=True) - {spec.name}):
+        other = state.services[name]
         theirs = slot_templates.per_slot_mounts(other.spec)
         if any(each.source == mount.source and not each.read_only for each in theirs):
             message = f"service {name} already writes to the volumes {mount.source}-<slot>"

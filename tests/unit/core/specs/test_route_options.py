@@ -1,11 +1,14 @@
 """Tests the rejection of route options that cannot take effect, alone or with other routes."""
 
+import itertools
+
 import pytest
 from warren.core.specs import route_specs
 from warren.model.errors import InvalidInput, WarrenError
 from warren.model.ingress_settings import IngressSettings
 from warren.model.manifest import parse_service
 from warren.model.routes import NamedRoute, Route, RouteTls
+from warren.state import routes
 from warren.testing.builders import a_secret, a_service, a_state
 
 STATE = a_state(
@@ -102,3 +105,26 @@ def test_the_header_size_has_limits():
         InvalidInput, match=r"max_header_size: 1MiB is not between 16KiB and 256KiB"
     ):
         route_specs.check_settings(IngressSettings(max_header_size=2**20))
+
+
+@pytest.mark.parametrize("is_standalone", [False, True])
+def test_the_indexes_find_every_route_with_conflicting_tls_options(is_standalone: bool) -> None:
+    options = (
+        {"path": "/a"},
+        {"tls": RouteTls.PASSTHROUGH},
+        {"path": "/b", "tls": RouteTls.OFF},
+        {"path": "/c", "default_certificate": True},
+        {"path": "/d", "client_ca_secret": "ca"},
+        {"path": "/e", "client_ca_secret": "other"},
+        {"path": "/f", "tls_from": "west"},
+        {"path": "/g", "tls_export_to": ("west",)},
+    )
+    every = [{"host": host, **each} for host in ("a.example", "b.example", "*") for each in options]
+    for mine, theirs in itertools.permutations(every, 2):
+        state = a_state(services=[a_service("shop", routes=(Route(**theirs),))])
+        if is_standalone:
+            state = a_state(routes=[NamedRoute(name="www", service="shop", **theirs)])
+        (stored,) = routes.all_routes(state)
+
+        if route_specs._tls_conflict(routes.standalone(Route(**mine), "new"), stored):
+            assert list(route_specs._conflict_candidates(state, Route(**mine))) == [stored], mine
