@@ -206,6 +206,8 @@ class Nftables:
         contents = await self._contents(self._rules)
         if contents is None or IPv6Address(self._marker) not in _addresses_in(contents):
             await self._load(config, layout, has_rules=contents is not None)
+        elif not self._is_in_kernel:
+            await self._adopt_chains(layout, self._plan.everything())
         self._is_in_kernel = True
 
     async def _change(
@@ -228,12 +230,20 @@ class Nftables:
         if has_rules or config != nftables_text.fixed_part(config):
             # Existing rules may name networks that have been removed since.
             begin += nftables_text.network_rules(config)
-        everything = nftables_text.change(
-            layout, self._plan.everything(), contents=name, marks=("", self._marker)
-        )
+        plan = self._plan.everything()
+        everything = nftables_text.change(layout, plan, contents=name, marks=("", self._marker))
         code, _, message = await self._nft("-f", "-", text=begin + everything)
         if code:
             raise DriverError(f"nftables rejected the rules: {message}")
+        if has_rules and empty:
+            await self._adopt_chains(layout, plan)
+
+    async def _adopt_chains(self, layout: Layout, plan: PlanDiff) -> None:
+        """Tells the layout about the chains that an earlier process or plan may have left."""
+        family, table = TABLE.split()
+        code, stdout, _ = await self._nft("-j", "list", "chains", family)
+        found = (item.get("chain", {}) for item in ([] if code else json.loads(stdout)["nftables"]))
+        layout.adopt([chain["name"] for chain in found if chain.get("table") == table], plan.after)
 
     @property
     def _marker(self) -> str:

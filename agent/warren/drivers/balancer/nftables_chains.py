@@ -3,12 +3,26 @@
 It is used on kernels that do not support the `ranges` layout, and loads more slowly (one rule and
 one map per frontend). Up to Linux 6.2, a chain cannot be deleted right after the map element that
 refers to it, so the empty chain stays until a later change.
+
+The `ranges` layout uses this one for its large frontends.
 """
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator, Mapping
 
 from warren.drivers.balancer import nftables_text as text
 from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff, Share
+
+_PREFIX = "to_"
+_MAP_TYPES = {
+    "virtual": "ipv4_addr . inet_proto . inet_service",
+    "open": "ipv4_addr . inet_proto",
+    "published": "inet_proto . inet_service",
+}
+MAPS = tuple(f"{kind}_chains" for kind in _MAP_TYPES)
+"""The verdict maps that lead to the chains, one for each kind of frontend."""
+MAP_DECLARATIONS = "".join(
+    f"  map {kind}_chains {{\n    type {key} : verdict\n  }}\n" for kind, key in _MAP_TYPES.items()
+)
 
 
 class ChainsLayout:
@@ -21,16 +35,21 @@ class ChainsLayout:
         """The chains that the previous change left unreferenced."""
 
     def declarations(self) -> str:
-        return _DECLARATIONS
+        return MAP_DECLARATIONS + _CHAINS
 
     def flush(self) -> str:
         self._unreferenced = ()
         return ""
 
+    def adopt(self, chains: Collection[str], plan: Mapping[Frontend, Distribution]) -> None:
+        used = {_name(frontend) for frontend, balance in plan.items() if balance.shares}
+        self._unreferenced = tuple(c for c in chains if c.startswith(_PREFIX) and c not in used)
+
     def change(self, changes: PlanDiff) -> str:
-        removed = [f for f, balance in changes.before.items() if balance.shares]
+        removed = {f: balance for f, balance in changes.before.items() if balance.shares}
         desired = {f: balance for f, balance in changes.after.items() if balance.shares}
-        unused = [name for name in self._unreferenced if name not in {_name(f) for f in desired}]
+        used = set(map(_name, desired))
+        unused = [name for name in self._unreferenced if name not in used]
         self._unreferenced = tuple(_name(f) for f in removed if f not in desired)
         new = [f for f in desired if f not in removed]
         old = [f for f in removed if f not in desired]
@@ -38,8 +57,9 @@ class ChainsLayout:
             (
                 *(f"delete chain {text.TABLE} {name}\n" for name in unused),
                 *_verdict_updates("delete", old),
-                *(f"flush chain {text.TABLE} {_name(f)}\n" for f in removed),
                 *(f"add chain {text.TABLE} {_name(f)}\n" for f in new),
+                # After a reload, a chain that seems new may have the rules of an earlier plan.
+                *(f"flush chain {text.TABLE} {_name(f)}\n" for f in (*removed, *new)),
                 *(
                     rule
                     for frontend, balance in desired.items()
@@ -80,19 +100,10 @@ def _verdict_element(frontend: Frontend) -> str:
 
 
 def _name(frontend: Frontend) -> str:
-    return "_".join(("to", frontend.address or "host", frontend.protocol.value, str(frontend.port)))
+    return f"{_PREFIX}{frontend.address or 'host'}_{frontend.protocol.value}_{frontend.port}"
 
 
-_DECLARATIONS = """\
-  map virtual_chains {
-    type ipv4_addr . inet_proto . inet_service : verdict
-  }
-  map open_chains {
-    type ipv4_addr . inet_proto : verdict
-  }
-  map published_chains {
-    type inet_proto . inet_service : verdict
-  }
+_CHAINS = """\
   chain virtual {
     ip daddr . ip protocol . th dport vmap @virtual_chains
     ip daddr . ip protocol vmap @open_chains

@@ -12,15 +12,24 @@ connections to other frontends never reach them. A set lists the pinned clients 
 two maps. Virtual IPs that accept every port come last, in maps without a port in the key. (A single
 map with the client in its key does not work: nft loses the field types of a five-part key, and then
 rejects a number in the last field.)
+
+One endpoint more or less shifts most intervals of its frontend, and replacing each takes time in
+proportion to the size of the shared map. A large frontend therefore has its own chain, as in the
+`chains` layout. It moves between the two forms in one transaction.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from ipaddress import IPv4Address
 
+from warren.drivers.balancer import nftables_chains
 from warren.drivers.balancer import nftables_text as text
 from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff, Share
 
 SHARDS = 16
+LARGE = 200
+"""The number of intervals from which a frontend has its own chain. A lower one does not pay,
+because every update gets slower with the number of such chains.
+"""
 _KEYS = {
     "open": "ip daddr . ip protocol",
     "virtual": "ip daddr . ip protocol . th dport",
@@ -46,18 +55,28 @@ class RangesLayout:
 
     name = "ranges"
 
+    def __init__(self) -> None:
+        self._large = nftables_chains.ChainsLayout()
+
     def declarations(self) -> str:
+        # The comment changes the marker, so that a table with another threshold is replaced.
+        large = f"  # own chains from {LARGE} intervals\n{nftables_chains.MAP_DECLARATIONS}"
         maps = "".join(map(_map, _maps()))
         sets = "".join(map(_set, _KEYS))
-        return f"{maps}{sets}{''.join(map(_chains, _KEYS))}"
+        return f"{large}{maps}{sets}{''.join(map(_chains, _KEYS))}"
 
     def flush(self) -> str:
-        maps = (f"flush map {text.TABLE} {name}\n" for name in _maps())
+        self._large.flush()
+        maps = (f"flush map {text.TABLE} {name}\n" for name in (*_maps(), *nftables_chains.MAPS))
         sets = (f"flush set {text.TABLE} {_clients(kind)}\n" for kind in _KEYS)
         return "".join((*maps, *sets))
 
+    def adopt(self, chains: Collection[str], plan: Mapping[Frontend, Distribution]) -> None:
+        self._large.adopt(chains, _large(plan))
+
     def change(self, changes: PlanDiff) -> str:
         """Renders only the elements that differ, so unchanged intervals stay in place."""
+        large = PlanDiff(before=_large(changes.before), after=_large(changes.after))
         before, after = _elements(changes.before), _elements(changes.after)
         deleted = (
             text.delete(name, (e for e in elements if e not in after.get(name, {})))
@@ -67,7 +86,15 @@ class RangesLayout:
             text.add(name, (e for e in elements if e not in before.get(name, {})))
             for name, elements in after.items()
         )
-        return "".join((*deleted, *added))
+        return "".join((*deleted, self._large.change(large), *added))
+
+
+def _large(balances: Mapping[Frontend, Distribution]) -> dict[Frontend, Distribution]:
+    return {frontend: balance for frontend, balance in balances.items() if _is_large(balance)}
+
+
+def _is_large(balance: Distribution) -> bool:
+    return len(balance.shares) + len(balance.pinned_shares) >= LARGE
 
 
 def _maps() -> list[str]:
@@ -120,7 +147,13 @@ def _chain(chain: str) -> str:
     fallthrough = "" if _is_pinning_target(chain) else f"    goto trials_{kind}\n"
     if chain == "others_virtual":
         fallthrough = "    goto open\n"
-    return f"  chain {chain} {{\n{''.join(rules)}{fallthrough}  }}\n"
+    large = _large_rule(kind) if chain == kind else ""
+    return f"  chain {chain} {{\n{large}{''.join(rules)}{fallthrough}  }}\n"
+
+
+def _large_rule(kind: str) -> str:
+    """Renders the first rule for a kind of frontend, which leads to the chain of a large one."""
+    return f"    {_KEYS[kind]} vmap @{kind}_chains\n"
 
 
 def _pinning_chain(kind: str) -> str:
@@ -137,12 +170,14 @@ def _dispatch_chain(kind: str) -> str:
     """Renders the chain that dispatches a virtual IP to its shard."""
     verdicts = ", ".join(f"0.0.0.{part} : goto {kind}_{part}" for part in range(SHARDS))
     rule = f"    ip daddr & 0.0.0.{SHARDS - 1} vmap {{ {verdicts} }}\n"
-    return f"  chain {kind} {{\n{rule}  }}\n"
+    return f"  chain {kind} {{\n{_large_rule(kind)}{rule}  }}\n"
 
 
 def _elements(balances: Mapping[Frontend, Distribution]) -> _Elements:
     found: _Elements = {}
     for frontend, balance in balances.items():
+        if _is_large(balance):
+            continue
         key, kind = text.key(frontend), _CHAIN_KINDS[_chain_name(frontend)]
         selector = "source" if balance.by_source else "chance"
         if balance.pinned:

@@ -12,7 +12,7 @@ whereas a rejection is final.
 
 import hashlib
 import pwd
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Protocol
@@ -47,6 +47,9 @@ class Layout(Protocol):
 
     def flush(self) -> str:
         """Renders commands that empty the maps. An empty string means: recreate the table."""
+
+    def adopt(self, chains: Collection[str], plan: Mapping[Frontend, Distribution]) -> None:
+        """Makes the next change delete those of the table's chains that the plan does not use."""
 
     def change(self, changes: PlanDiff) -> str:
         """Renders the layout-specific commands that apply the changes."""

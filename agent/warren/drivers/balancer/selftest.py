@@ -19,7 +19,7 @@ from datetime import timedelta
 from warren.drivers.balancer import nftables_text
 from warren.drivers.balancer.nftables_chains import ChainsLayout
 from warren.drivers.balancer.nftables_linear import LinearLayout
-from warren.drivers.balancer.nftables_ranges import RangesLayout
+from warren.drivers.balancer.nftables_ranges import LARGE, RangesLayout
 from warren.drivers.balancer.nftables_text import Layout
 from warren.drivers.balancer.plan import BalancerPlan
 from warren.drivers.balancer.protocols import BalancerConfig
@@ -108,11 +108,13 @@ def _test_layout(layout: Layout, command: Sequence[str]) -> None:
     )
     responses = {_connect("10.92.0.5") for _ in range(64)}
     _expect("connections to an address that accepts all ports reached", responses, set(servers))
+    responses = {_connect("10.92.0.6") for _ in range(64)}
+    _expect("connections to a large service reached", responses, set(servers))
     changes = plan.change(_services(_SECOND), frozenset())
     contents = nftables_text.rules(_CONFIG, layout).contents
     second = nftables_text.change(layout, changes, contents=contents, marks=("::1", "::2"))
     _load(command, second)
-    for address in ("10.92.0.1", "10.92.0.2", "10.92.0.4", "10.92.0.5"):
+    for address in ("10.92.0.1", "10.92.0.2", "10.92.0.4", "10.92.0.5", "10.92.0.6"):
         responses = {_connect(address) for _ in range(16)}
         _expect("connections after an update reached", responses, {_SECOND})
 
@@ -159,6 +161,9 @@ def _services(*addresses: str) -> dict[str, ServiceTraffic]:
             pin=PinnedSources(networks=(f"{_CONFIG.gateway}/32", "192.0.2.0/24"), revision=2),
         ),
         "open": ServiceTraffic(name="open", vip="10.92.0.5", open_ports=True, endpoints=endpoints),
+        "large": ServiceTraffic(
+            name="large", vip="10.92.0.6", ports=ports, endpoints=endpoints * (LARGE // 2)
+        ),
     }
 
 

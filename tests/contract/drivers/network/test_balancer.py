@@ -3,6 +3,7 @@
 from collections.abc import AsyncIterator
 
 import pytest
+from warren.drivers.balancer import nftables_ranges
 from warren.drivers.balancer.nftables import Nftables
 from warren.model.nodes import HeldPort
 from warren.model.services import Affinity, PortMode, Protocol
@@ -55,14 +56,19 @@ class Balanced:
         return {line.split()[1] for line in heard if line != "refused"}
 
 
-@pytest.fixture(params=["fake", "ranges", "chains", "linear"])
-async def balanced(request: pytest.FixtureRequest) -> AsyncIterator[Balanced]:
+@pytest.fixture(params=["fake", "ranges", "ranges-large", "chains", "linear"])
+async def balanced(
+    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> AsyncIterator[Balanced]:
     if request.param == "fake":
         yield Balanced(FakeBalancer(), None)
         return
     network = request.getfixturevalue("balanced_network")
     request.getfixturevalue("no_rules")
-    yield Balanced(Nftables(layout=request.param), network)
+    layout, _, is_large = request.param.partition("-")
+    if is_large:  # Frontends with two endpoints have their own chains, and the others do not.
+        monkeypatch.setattr(nftables_ranges, "LARGE", 2)
+    yield Balanced(Nftables(layout=layout), network)
 
 
 async def test_every_endpoint_answers_at_the_virtual_address(balanced: Balanced) -> None:

@@ -1,12 +1,14 @@
 """Tests all balancer layouts in the kernel, on a node with neighbors."""
 
+import re
 import time
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pytest
-from warren.drivers.balancer import selftest
+from warren.drivers.balancer import nftables_ranges, selftest
 from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.host import transient_units
 from warren.model.assignments import ServiceTraffic
@@ -537,6 +539,76 @@ async def test_rules_of_others_are_left_alone(nftables: Nftables) -> None:
     await apply(nftables, a_service(FIRST))
 
     assert "table ip other" in run("nft list tables")
+
+
+def large(*addresses: str, **more: Any) -> ServiceTraffic:
+    """Returns a service that has its own chains in the `ranges` layout."""
+    return a_service(*addresses * nftables_ranges.LARGE, **more)
+
+
+def own_chains() -> list[str]:
+    return re.findall(r"chain (to_\S+)", run("nft list chains ip"))
+
+
+only_ranges = pytest.mark.parametrize("nftables", ["ranges"], indirect=True)
+
+
+@only_ranges
+@pytest.mark.parametrize("open_ports", [False, True])
+async def test_becoming_large_and_small_again_refuses_no_connections(
+    nftables: Nftables, network: Network, *, open_ports: bool
+) -> None:
+    forms = (a_service(FIRST, open_ports=open_ports), large(SECOND, open_ports=open_ports))
+    await apply(nftables, forms[0])
+    inside = network.start(TRAFFIC_TOOL, "count", VIP, "8080", "1500", netns=network.first)
+    outside = network.start(TRAFFIC_TOOL, "count", NODE, "80", "1500", netns=network.client)
+
+    for change in range(1, 41):
+        await apply(nftables, forms[change % 2])
+    await apply(nftables, a_service(FIRST, SECOND, open_ports=open_ports))
+
+    for client in (inside, outside):
+        assert set(_counts(client.communicate("", timeout=300)[0])) == {FIRST, SECOND}
+    assert own_chains() == []
+
+
+@only_ranges
+@pytest.mark.parametrize("is_up_to_date", [False, True])
+async def test_a_new_process_deletes_the_chains_that_are_unused(
+    nftables: Nftables, network: Network, *, is_up_to_date: bool
+) -> None:
+    other = {"name": "b", "vip": "10.92.0.2", "published": 0}
+    await apply(nftables, large(FIRST, published=0), large(FIRST, **other))
+    wanted = (large(SECOND, published=0), a_service(FIRST, **other))
+    if is_up_to_date:
+        await apply(nftables, *wanted)
+    successor = Nftables(layout="ranges")
+
+    await apply(successor, *wanted)
+    await apply(successor, wanted[0])
+
+    assert own_chains() == [f"to_{VIP}_tcp_8080"]
+    assert _heard(network, netns="", count=10) == {SECOND}
+
+
+@only_ranges
+async def test_a_table_with_a_large_service_in_the_shared_maps_is_taken_over(
+    nftables: Nftables, network: Network, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Releases up to 0.3.0 wrote such tables."""
+    before, after = large(FIRST, published=0), large(SECOND, published=0)
+    with monkeypatch.context() as patched:
+        patched.setattr(nftables_ranges, "LARGE", 10**6)
+        await apply(nftables, before)
+    successor = Nftables(layout="ranges")
+
+    await apply(successor, before)
+    chains = own_chains()
+    await apply(successor, after)
+
+    assert chains == [f"to_{VIP}_tcp_8080"]
+    assert _heard(network, netns="", count=10) == {SECOND}
+    assert FIRST not in run("nft list table ip warren")
 
 
 async def test_the_same_services_are_not_written_again(network: Network, tmp_path: Path) -> None:

@@ -112,6 +112,7 @@ def test_other_frontends_are_matched_before_pinned_ones() -> None:
         kind = chain.partition("_")[0]
         rules = text.split(f"  chain {chain} {{\n")[1].split("  }\n")[0].splitlines()
         assert [rule.rpartition(" ")[2] for rule in rules] == [
+            *(["@published_chains"] if chain == "published" else []),
             f"@{chain}_by_chance",
             f"@{chain}_by_source",
             f"trials_{kind}",
