@@ -139,7 +139,7 @@ bench-components: setup
 bench-edge: setup
 	@python -m tests.bench.proxies
 
-# Measure a host's CPU time for site.yml with the system and the portable runtime.
+# Measure the CPU time of site.yml for one host, with the system and the portable runtime.
 bench-install: setup
 	@PYTHONPATH=collections python -m tests.bench.installation
 

@@ -75,9 +75,12 @@ def run(
     groups = options.compare or compared.GROUPS
     taken.append(settled(Warren()))
     yield from ((figures.WARREN, each) for each in compared.measure(Warren(), rounds, groups))
-    if not options.quick and options.compare is None:
+    is_complete = not options.quick and options.compare is None
+    if is_complete:
         yield from ((figures.WARREN, each) for each in own.measure(10))
     hosts.off(OF_WARREN)
+    if is_complete:
+        yield from ((figures.WARREN, each) for each in own.without_cluster())
     hosts.CLUSTER.boot(*OF_SWARM)
     taken.append(settled(Swarm()))
     yield from ((figures.SWARM, each) for each in compared.measure(Swarm(), rounds, groups))

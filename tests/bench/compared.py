@@ -38,6 +38,8 @@ class Cluster(Protocol):
     def wait_elsewhere(self, name: str, replicas: int, lost: str) -> None: ...
     def replace(self, replicas: int, revision: int) -> None: ...
     def clear(self) -> None: ...
+    def deploy_with_cli(self, services: int) -> float: ...
+    def cli_cpu_ms(self, *arguments: str) -> float: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,6 +54,8 @@ class Rounds:
     calls: int = 100
     single_calls: int = 20
     updates: int = 5
+    deployments: int = 3
+    commands: int = 10
     kills: int = 3
     cuts: int = 3
     rest: float = 30.0
@@ -69,6 +73,8 @@ QUICK = Rounds(
     calls=30,
     single_calls=0,
     updates=1,
+    deployments=0,
+    commands=3,
     kills=0,
     cuts=0,
     rest=0.0,
@@ -106,6 +112,17 @@ def _updates(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
     yield "rolling update of ten replicas, two at a time", updates(cluster, rounds.updates)
 
 
+def _commands(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
+    yield "ten new services, with the CLI", several(rounds.deployments, deployed, cluster, 10)
+    for number in range(10):
+        cluster.create(f"{SERVICE}-{number}", 0)
+    hosts.wait_idle()
+    for words in ("--help", "service ls"):
+        runs = several(1 + rounds.commands, cluster.cli_cpu_ms, *words.split())
+        yield f"CPU time of `{words}`", runs[1:]  # The first run fills the caches.
+    cluster.clear()
+
+
 def _resources(cluster: Cluster, rounds: Rounds) -> Iterator[Measured]:
     yield "memory of a host with ten tasks", memory(cluster)
     if rounds.rest:
@@ -122,6 +139,7 @@ GROUPS: Mapping[str, Callable[[Cluster, Rounds], Iterator[Measured]]] = {
     "starts": _starts,
     "writes": _writes,
     "updates": _updates,
+    "commands": _commands,
     "resources": _resources,
     "faults": _faults,
 }
@@ -139,6 +157,14 @@ def created(cluster: Cluster, services: Mapping[str, int]) -> float:
         cluster.create(name, replicas)
     cluster.wait_running(services)
     seconds = time.perf_counter() - began
+    cluster.clear()
+    return seconds
+
+
+def deployed(cluster: Cluster, services: int) -> float:
+    """Returns the seconds that the CLI needs to deploy new services and wait for them."""
+    hosts.wait_idle()
+    seconds = cluster.deploy_with_cli(services)
     cluster.clear()
     return seconds
 

@@ -50,7 +50,7 @@ class Figure:
     """The index of the machine that produced the values."""
     command: str
     section: str = ""
-    """The table of the page that shows the result. If it is empty, the page omits the result."""
+    """The table of the page that shows the result. The page omits one without a table or values."""
 
     @property
     def label(self) -> str:
@@ -220,8 +220,9 @@ def _entry(row: Figure) -> dict[str, object]:
 def render(figures: Figures, page: str) -> str:
     """Returns the page with each section from `<!-- figures: … -->` to `<!-- end -->` rewritten."""
     places = {"machines": _machines(figures.machines)}
-    for section in dict.fromkeys(row.section for row in figures.rows if row.section):
-        places[section] = _section([row for row in figures.rows if row.section == section])
+    shown = [row for row in figures.rows if row.section and row.values]
+    for section in dict.fromkeys(row.section for row in shown):
+        places[section] = _section([row for row in shown if row.section == section])
     for name, text in places.items():
         mark = f"<!-- figures: {name} -->"
         pattern = re.compile(re.escape(mark) + r"\n.*?<!-- end -->", re.DOTALL)

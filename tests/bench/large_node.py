@@ -27,7 +27,7 @@ from warren.testing.builders import a_mesh_key
 from warren.worker.session.assignment_store import AssignmentStore
 
 from tests.bench import names
-from tests.bench.balancer import print_result
+from tests.bench.balancer import print_result, processor_seconds
 from tests.contract.support import balancer_network, mesh_hosts, namespaces
 from tests.contract.support.dns_client import Asker
 from tests.contract.support.peers import a_config, many_peers
@@ -108,6 +108,26 @@ async def measure_balancer(layout: str) -> None:
         with measured(f"balancer, layout {layout}: {name}"):
             await balancer.apply(balancer_network.CONFIG, services)
     await balancer.close()
+
+
+def endpoint_changes(count: int) -> tuple[float, ...]:
+    """Returns the CPU time of the worker and nft for each lost endpoint of 1,000, in ms."""
+    name = "service-0"
+
+    async def measure() -> tuple[float, ...]:
+        balancer, services, times = Nftables(layout="ranges"), steps()[0][1], []
+        await balancer.apply(balancer_network.CONFIG, services)
+        for _ in range(count):
+            smaller = replace(services[name], endpoints=services[name].endpoints[1:])
+            services, before = maps.put(services, name, smaller), processor_seconds()
+            await balancer.apply(balancer_network.CONFIG, services)
+            times.append((processor_seconds() - before) * 1000)
+        await balancer.close()
+        return tuple(times)
+
+    with namespaces.own_network():
+        namespaces.run(f"ip addr add {balancer_network.CONFIG.gateway}/32 dev lo")
+        return asyncio.run(measure())
 
 
 async def measure_dns(directory: Path) -> None:

@@ -8,11 +8,11 @@ from collections.abc import Callable, Iterator
 from warren.client.client import connect
 from warren.model.security import Security
 
-from tests.bench import hosts, rollouts, secret_tasks
+from tests.bench import hosts, installation, large_apply, large_node, rollouts, secret_tasks
 from tests.bench.compared import Measured, created, several
 from tests.bench.hosts import CLUSTER, say
 from tests.bench.rollouts import SERVICE
-from tests.bench.warren_cluster import Warren
+from tests.bench.warren_cluster import Warren, compose_up, deploy_service
 
 DEPLOY = ("deploy-service.yml", "-e", "@examples/hello/service.yml", "-e")
 RESTART = "systemctl restart --no-block warren-manager"
@@ -49,9 +49,32 @@ def measure(rounds: int) -> Iterator[Measured]:
     unchanged = tuple(timed(lambda: CLUSTER.play(*deploy)) for _ in range(3))
     yield "`deploy-service.yml`, unchanged", unchanged
     cluster.clear()
+    yield from first_deployments(cluster)
     yield from memory(cluster)
     say("Warren: planned restarts")
     yield "leader restarted, to the next write", tuple(restarted(cluster) for _ in range(5))
+
+
+def without_cluster() -> Iterator[Measured]:
+    """Measures the CPU time of what needs no running cluster."""
+    say("Warren: a large service, a large declaration, and one host")
+    yield "one endpoint of 1,000 changed", large_node.endpoint_changes(10)
+    locked = tuple(large_apply.locked_seconds("stack", 4000) for _ in range(3))
+    yield "writes locked out by 4,000 services in a stack", locked
+    yield "installation of one host, all CPU time", (installation.install("trixie").total,)
+
+
+def first_deployments(cluster: Warren) -> Iterator[Measured]:
+    """Yields how long each way to deploy 10 and 200 new services outlasts the slowest one."""
+    for name, command in (("compose up", compose_up), ("deploy-service.yml", deploy_service)):
+        for count, rounds in ((10, 3), (200, 1)):
+            say(f"Warren: {name}, {count} services")
+            runs = []
+            for _ in range(rounds):
+                hosts.wait_idle()
+                runs.append(cluster.seconds_after_slowest(command, count))
+                cluster.clear()
+            yield f"`{name}`, {count} new services, after the slowest", tuple(runs)
 
 
 def memory(cluster: Warren) -> Iterator[Measured]:

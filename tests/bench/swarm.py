@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import Any
 from urllib.parse import quote
 
-from tests.bench import hosts
+from tests.bench import command_line, hosts, swarm_hosts
 from tests.bench.hosts import until
 from tests.bench.rollouts import SERVICE
 
@@ -137,6 +137,21 @@ class Swarm:
         for _ in until(WAIT_TIMEOUT, "all tasks are gone", pause=0.05):
             if not self._call("GET", "/tasks"):
                 return
+
+    def deploy_with_cli(self, services: int) -> float:
+        """Deploys a stack. As in the other benchmarks, its tasks have no overlay network."""
+        networks = {"default": {"name": "bridge", "external": True}}
+        with command_line.services_file(services, self._pinned_image(), networks=networks) as path:
+            deploy = ("stack", "deploy", "--detach=false", "--resolve-image=never")
+            command = (swarm_hosts.cli(), *deploy, "-c", str(path), "stack")
+            return command_line.wall_seconds(command, self._variables)
+
+    def cli_cpu_ms(self, *arguments: str) -> float:
+        return command_line.cpu_ms((swarm_hosts.cli(), *arguments), self._variables)
+
+    @property
+    def _variables(self) -> Mapping[str, str]:
+        return {"DOCKER_HOST": f"unix://{self._socket}"}
 
     # ------------------------------------------------------------ set-up
 

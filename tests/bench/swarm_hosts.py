@@ -3,6 +3,7 @@
 import json
 import shutil
 from concurrent.futures import ThreadPoolExecutor
+from functools import cache
 from pathlib import Path
 
 from tests.bench import hosts
@@ -17,6 +18,14 @@ def install() -> None:
     packages = debs.fetched("docker.io")
     with ThreadPoolExecutor(max_workers=len(hosts.OF_SWARM)) as pool:
         list(pool.map(lambda name: _install(name, packages), hosts.OF_SWARM))
+
+
+@cache
+def cli() -> str:
+    """Returns the path of the same release's `docker` command, which runs on this machine."""
+    directory = hosts.CLUSTER.directory / "docker-cli"
+    directory.mkdir(parents=True, exist_ok=True)
+    return str(debs.program("docker-cli", directory, "usr/bin/docker"))
 
 
 def _install(name: str, packages: Path) -> None:

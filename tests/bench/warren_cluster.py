@@ -3,9 +3,10 @@
 Task progress comes from the service's watch. As with Swarm, requests use a Unix socket.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import timedelta
+from pathlib import Path
 
 from warren.client.client import Client
 from warren.client.connection import Connection
@@ -17,7 +18,7 @@ from warren.model.security import Security
 from warren.model.services import ServiceSpec
 from warren.model.tasks import TaskState
 
-from tests.bench import hosts, rollouts
+from tests.bench import command_line, hosts, rollouts
 from tests.bench.hosts import until
 
 WAIT_TIMEOUT = 120.0
@@ -37,12 +38,15 @@ class Warren:
         """Applies `security` to all services that it creates."""
         self._more = {"security": security} if security else {}
         self._client = Client(Connection(endpoints=(), credentials=None, source="bench"))
+        self._variables: dict[str, str] = {}
+        """The environment variables that point commands at the same manager."""
 
     def ask(self, host: str) -> None:
         """Sends further requests to this host's manager."""
         socket = hosts.files(host) / "run/warren/warren.sock"
         connection = Connection(endpoints=(f"unix://{socket}",), credentials=None, source="bench")
         self._client.go_on_with(connection)
+        self._variables = {"WARREN_ENDPOINTS": connection.endpoints[0]}
 
     def leader(self) -> str:
         return self._client.get_cluster().leader
@@ -110,3 +114,23 @@ class Warren:
         for _ in until(WAIT_TIMEOUT, "all containers are removed", pause=0.05):
             if not any(any(hosts.files(each).glob(CONTAINERS)) for each in self.hosts):
                 return
+
+    def deploy_with_cli(self, services: int) -> float:
+        with command_line.services_file(services, hosts.IMAGE) as path:
+            return command_line.wall_seconds(compose_up(path), self._variables)
+
+    def cli_cpu_ms(self, *arguments: str) -> float:
+        return command_line.cpu_ms(("warren", *arguments), self._variables)
+
+    def seconds_after_slowest(self, command: Callable[[Path], Sequence[str]], count: int) -> float:
+        """Deploys new services with the command, and returns how long it outlasts the slowest."""
+        with command_line.services_file(count, hosts.IMAGE) as path:
+            return command_line.seconds_after_slowest(self._client, command(path), self._variables)
+
+
+def compose_up(path: Path) -> Sequence[str]:
+    return ("warren", "compose", "-f", str(path), "-p", "stack", "up")
+
+
+def deploy_service(path: Path) -> Sequence[str]:
+    return ("ansible-playbook", "-i", "localhost,", "deploy-service.yml", "-e", f"@{path}")

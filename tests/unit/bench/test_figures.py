@@ -55,7 +55,8 @@ More words.
 
 
 def test_a_page_gets_the_results_of_its_sections_without_targets_and_keeps_its_own_text() -> None:
-    rows = (START, ROUTED, WRITES, replace(DIRECT, section="others"))
+    unmeasured = replace(START, name="new", values={})
+    rows = (START, unmeasured, ROUTED, WRITES, replace(DIRECT, section="others"))
 
     assert (
         figures.render(replace(BOTH, rows=rows), PAGE)
