@@ -6,12 +6,12 @@ rules. `ipv6.py` therefore accepts no IPv6 clients on such a host unless the ope
 """
 
 import json
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 from warren.drivers.host import fallbacks
 from warren.drivers.host.commands import run
+from warren.drivers.host.ruleset import Ruleset
 from warren.model.errors import DriverError
 
 _OWN_TABLES = (
@@ -26,12 +26,12 @@ _OWN_TABLES = (
 _LEGACY_TABLES = Path("/proc/net/ip_tables_names")
 
 
-async def find(command: Sequence[str]) -> str:
+async def find(ruleset: Ruleset) -> str:
     """Returns the first chain that has rules or a drop policy, or an empty string."""
-    for chain in await _list(command, "chain", "chains"):
+    for chain in await _list(ruleset, "chain", "chains"):
         if _is_foreign_forward_filter(chain):
             place = (chain["family"], chain["table"], chain["name"])
-            if chain.get("policy") == "drop" or await _list(command, "rule", "chain", *place):
+            if chain.get("policy") == "drop" or await _list(ruleset, "rule", "chain", *place):
                 return f"chain {' '.join(place)}"
     return "iptables-legacy" if await _has_legacy_filter() else ""
 
@@ -58,8 +58,8 @@ def _is_foreign_forward_filter(chain: dict[str, Any]) -> bool:
     return is_ipv4 and filters and chain["table"] not in _OWN_TABLES
 
 
-async def _list(command: Sequence[str], kind: str, *what: str) -> list[dict[str, Any]]:
-    code, stdout, stderr = await run((*command, "-j", "list", *what))
+async def _list(ruleset: Ruleset, kind: str, *what: str) -> list[dict[str, Any]]:
+    code, stdout, stderr = await ruleset.query("-j", "list", *what)
     if code:
         raise DriverError(f"cannot list the firewall rules: {stderr}")
     try:

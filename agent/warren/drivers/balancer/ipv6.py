@@ -16,6 +16,7 @@ from warren.drivers.balancer import forward_filters, route
 from warren.drivers.balancer.listeners import Listeners
 from warren.drivers.balancer.set_table import Contents, SetTable
 from warren.drivers.host.commands import run
+from warren.drivers.host.ruleset import Ruleset
 from warren.drivers.relay import addresses
 from warren.model.callers import Ipv6Port
 from warren.model.errors import DriverError
@@ -40,6 +41,7 @@ class RelayedPorts:
         self._command = tuple(command)
         self._check_s = check_s
         self._table = SetTable(TABLE, command)
+        self._ruleset = Ruleset(command)
         self._listeners = Listeners()
         self._has_table: bool | None = None
         """True if the table exists, or None if unknown: an earlier process may have left one."""
@@ -82,7 +84,7 @@ class RelayedPorts:
 
     async def _blocking_reason(self) -> str:
         """Returns the reason why no port can be published, or an empty string."""
-        if self._mode == "auto" and (chain := await forward_filters.find(self._command)):
+        if self._mode == "auto" and (chain := await forward_filters.find(self._ruleset)):
             return f"clients would bypass the firewall ({chain}); see warren_published_ipv6"
         if not self._listeners.has_ipv6_loopback_listener(addresses.PORT):
             return "warren-relay.socket is not active"

@@ -36,6 +36,7 @@ from warren.drivers.balancer.scoped_table import ScopedTable
 from warren.drivers.balancer.selftest import LAYOUTS
 from warren.drivers.host import fallbacks
 from warren.drivers.host.commands import run
+from warren.drivers.host.ruleset import Ruleset
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import DriverError
 from warren.model.nodes import HeldPort
@@ -66,6 +67,7 @@ class Nftables:
         self._command = tuple(command)
         self._conntrack = conntrack or Conntrack(nft=command)
         self._listeners = Listeners()
+        self._ruleset = Ruleset(command)
         self._scoped = ScopedTable(command)
         self._layout = LAYOUTS[layout]() if layout else None
         self._config: BalancerConfig | None = None
@@ -256,9 +258,9 @@ class Nftables:
         return str(IPv6Address(digest % 2**128))
 
     async def _contents(self, rules: Rules) -> str | None:
-        """Returns the listing of the marker set, or None if the table has different rules."""
-        code, stdout, _ = await self._nft("list", "set", *TABLE.split(), rules.contents)
-        return stdout if code == 0 else None
+        """Returns the listing of the marker set, or None if the table lacks these rules."""
+        code, stdout, _ = await self._ruleset.query("list", "set", *TABLE.split(), rules.contents)
+        return stdout if code == 0 and self._ruleset.has_rules(TABLE, rules.text) else None
 
     async def _published_in_kernel(self) -> frozenset[Frontend]:
         """Returns the ports published by an earlier process or under an earlier configuration."""

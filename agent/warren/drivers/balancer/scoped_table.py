@@ -17,6 +17,7 @@ from warren.drivers.balancer.protocols import BalancerConfig
 from warren.drivers.balancer.scoped_plan import ScopedFrontend, ScopedPlan
 from warren.drivers.balancer.scoped_text import CONTENTS, TABLE
 from warren.drivers.host.commands import run
+from warren.drivers.host.ruleset import Ruleset
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import DriverError
 from warren.model.nodes import HeldPort
@@ -31,6 +32,7 @@ class ScopedTable:
     def __init__(self, command: Sequence[str]) -> None:
         self._command = tuple(command)
         self._listeners = Listeners()
+        self._ruleset = Ruleset(command)
         self._plan: ScopedPlan | None = None
         self._held: Mapping[PortSpan, Mapping[int, str]] = {}
         """The ports of each published span that are reserved or in use, each with its holder."""
@@ -58,7 +60,7 @@ class ScopedTable:
         if keep:
             spans = {each.span for each in frontends}
             frontends += tuple(each for each in self.frontends if each.span not in spans)
-        code, listed, _ = await run((*self._command, "list", "set", *TABLE.split(), CONTENTS))
+        code, listed, _ = await self._ruleset.query("list", "set", *TABLE.split(), CONTENTS)
         self._has_table = bool(frontends) or code == 0
         # An empty table is kept, because open connections to loopback ports still need it.
         if self._has_table:
@@ -102,7 +104,7 @@ class ScopedTable:
         """Replaces the rules, unless the listing of the digest set shows that they are current."""
         rules = scoped_text.rules(config, frontends)
         digest = str(IPv6Address(hashlib.blake2b(rules.encode(), digest_size=16).digest()))
-        if digest in listed.split():
+        if digest in listed.split() and self._ruleset.has_rules(TABLE, rules):
             return
         rules += f"flush set {TABLE} {CONTENTS}\nadd element {TABLE} {CONTENTS} {{ {digest} }}\n"
         unused = map(scoped_text.chain_name, range(len(frontends), len(self.frontends)))

@@ -2,7 +2,7 @@
 
 Each update is one transaction that lists only the elements that differ. The table contains a digest
 of its rules and elements, so a new process leaves an up-to-date table untouched, and detects when
-another program has removed it. The host firewall and the rules for IPv6 clients use this class.
+another program has removed it or its rules. The firewalls and the rules for IPv6 clients use it.
 """
 
 import asyncio
@@ -12,6 +12,7 @@ from ipaddress import IPv6Address
 
 from warren.drivers.balancer import nftables_text as text
 from warren.drivers.host.commands import run
+from warren.drivers.host.ruleset import Ruleset
 from warren.model.errors import DriverError
 
 Contents = Mapping[str, frozenset[str]]
@@ -24,6 +25,7 @@ class SetTable:
     def __init__(self, table: str, command: Sequence[str] = ("nft",)) -> None:
         self._table = table
         self._command = tuple(command)
+        self._ruleset = Ruleset(command)
         self._rules = ""
         self._contents: Contents | None = None
         """The contents in the kernel, or None if unknown."""
@@ -37,10 +39,10 @@ class SetTable:
         async with self._lock:
             before = self._contents if rules == self._rules else None
             self._rules, self._contents = rules, None
-            if before is None or before == contents:
-                await self._check(contents)
-            else:
+            if before and before != contents and self._ruleset.has_rules(self._table, rules):
                 await self._change(before, contents)
+            else:
+                await self._check(contents)
             self._contents = contents
 
     async def _check(self, contents: Contents) -> None:
@@ -70,10 +72,10 @@ class SetTable:
             raise DriverError(f"nftables rejected the rules: {stderr}")
 
     async def _list_digest(self) -> str | None:
-        """Lists the digest set, or returns None if the table is missing or has different rules."""
-        listing = (*self._command, "list", "set", *self._table.split(), self._digest_set)
-        code, stdout, _ = await run(listing)
-        return stdout if code == 0 else None
+        """Lists the digest set, or returns None if the table is missing or lacks these rules."""
+        listing = ("list", "set", *self._table.split(), self._digest_set)
+        code, stdout, _ = await self._ruleset.query(*listing)
+        return stdout if code == 0 and self._ruleset.has_rules(self._table, self._rules) else None
 
     def _with_digest(self, contents: Contents) -> Contents:
         return {**contents, self._digest_set: frozenset({_digest(contents)})}

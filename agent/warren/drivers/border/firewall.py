@@ -19,6 +19,7 @@ from warren.drivers.balancer.set_table import Contents, SetTable
 from warren.drivers.border.ingress_filter import UDP_REPLY_PORTS
 from warren.drivers.border.protocols import BorderConfig
 from warren.drivers.host.commands import run
+from warren.drivers.host.ruleset import NETLINK_NETFILTER
 from warren.model.errors import DriverError
 from warren.model.links import BORDER_INTERFACE, BORDER_NUMBER, BorderLink, address_in, half_of
 from warren.model.port_spans import format_range
@@ -28,7 +29,6 @@ MSS = 1176
 """The largest TCP segment on a link. With all headers and WireGuard's padding, it fits a path with
 an MTU of 1280. Larger packets are not always fragmented: wireguard-go drops a batch of them.
 """
-_NETLINK_NETFILTER = 12
 _NFTABLES_GROUP = 1 << 6
 """The netlink multicast group NFNLGRP_NFTABLES."""
 _READ_BYTES = 1 << 17
@@ -47,13 +47,8 @@ class BorderFirewall:
             mss=MSS,
             udp_ports=format_range(UDP_REPLY_PORTS[0], UDP_REPLY_PORTS[-1]),
         )
-        self._may_lack_rules = True
-        """True if the table has changed since its rules were last counted."""
 
     async def apply(self, config: BorderConfig) -> None:
-        if self._may_lack_rules:
-            self._may_lack_rules = False
-            await self._remove_if_incomplete()
         await self._table.apply(self._rules, _contents(config))
 
     async def open_blocks(self) -> frozenset[str]:
@@ -63,24 +58,13 @@ class BorderFirewall:
 
     def watch(self, changed: Callable[[], None]) -> AbstractContextManager[None]:
         """Calls `changed` after each change of the table, while the context is open."""
-
-        def on_change() -> None:
-            self._may_lack_rules = True
-            changed()
-
-        return _watch(on_change)
+        return _watch(changed)
 
     async def remove(self) -> None:
         script = f"add table {TABLE}\ndelete table {TABLE}\n"
         code, _, stderr = await run((*self._command, "-f", "-"), script)
         if code:
             raise DriverError(f"cannot remove the firewall rules for links: {stderr}")
-
-    async def _remove_if_incomplete(self) -> None:
-        """Removes the table if rules are missing. Flushing a chain leaves the digest unchanged."""
-        _, stdout, _ = await run((*self._command, "-t", "list", "table", *TABLE.split()))
-        if stdout and _count_rules(stdout) < _count_rules(self._rules):
-            await self.remove()
 
 
 @contextmanager
@@ -91,7 +75,7 @@ def _watch(changed: Callable[[], None]) -> Iterator[None]:
     """
     loop, name = asyncio.get_running_loop(), TABLE.split()[1].encode()
     try:
-        kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_NETFILTER)
+        kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER)
     except OSError as error:
         raise DriverError(f"cannot watch the firewall rules: {error.strerror}") from error
 
@@ -111,12 +95,6 @@ def _watch(changed: Callable[[], None]) -> Iterator[None]:
             yield
         finally:
             loop.remove_reader(kernel)
-
-
-def _count_rules(table: str) -> int:
-    """Counts the lines in all chains. A rule has one line, in scripts and in listings."""
-    chains = re.findall(r"^\s*chain \w+ \{\n(.*?)^\s*\}$", table, re.MULTILINE | re.DOTALL)
-    return sum(len(chain.splitlines()) for chain in chains)
 
 
 def _contents(config: BorderConfig) -> Contents:

@@ -69,8 +69,7 @@ def link(name_or_index: str | int) -> Link | None:
     if isinstance(name_or_index, int):
         request = _LINK.pack(socket.AF_UNSPEC, 0, name_or_index, 0, 0)
     else:
-        name = name_or_index.encode() + b"\0"
-        attribute = _ATTRIBUTE.pack(_ATTRIBUTE.size + len(name), _IFLA_IFNAME) + name
+        attribute = text_attribute(_IFLA_IFNAME, name_or_index)
         request = _LINK.pack(socket.AF_UNSPEC, 0, 0, 0, 0) + attribute
     try:
         (body,) = send_request(_RTM_GETLINK, NLM_F_ACK, request)
@@ -79,7 +78,7 @@ def link(name_or_index: str | int) -> Link | None:
             return None
         raise
     _, _, index, flags, _ = _LINK.unpack_from(body)
-    (mtu,) = _NUMBER.unpack(_attributes(body, _LINK.size)[_IFLA_MTU])
+    (mtu,) = _NUMBER.unpack(attributes(body, _LINK.size)[_IFLA_MTU])
     return Link(index=index, mtu=mtu, is_up=bool(flags & _IFF_UP))
 
 
@@ -105,7 +104,7 @@ def routes_except(protocol: int) -> list[Route]:
 
 def _address(body: bytes) -> Address:
     _, prefix_length, _, _, index = _ADDRESS.unpack_from(body)
-    found = _attributes(body, _ADDRESS.size)
+    found = attributes(body, _ADDRESS.size)
     return Address(
         link=index,
         # On a tunnel, IFA_ADDRESS may be the remote end.
@@ -117,7 +116,7 @@ def _address(body: bytes) -> Address:
 
 def _route(body: bytes) -> Route:
     _, prefix_length, *_, kind, _ = _ROUTE.unpack_from(body)
-    found = _attributes(body, _ROUTE.size)
+    found = attributes(body, _ROUTE.size)
     network = f"{socket.inet_ntoa(found.get(_RTA_DST, bytes(4)))}/{prefix_length}"
     if kind == _RTN_UNREACHABLE:
         return Route(network=network, source="", link=0)
@@ -128,11 +127,13 @@ def _route(body: bytes) -> Route:
     )
 
 
-def send_request(kind: int, flags: int, body: bytes) -> list[bytes]:
+def send_request(
+    kind: int, flags: int, body: bytes, *, protocol: int = socket.NETLINK_ROUTE
+) -> list[bytes]:
     """Sends a request, and returns the body of each message in the response."""
     header = _HEADER.pack(_HEADER.size + len(body), kind, NLM_F_REQUEST | flags, 1, 0)
     try:
-        with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE) as netlink:
+        with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, protocol) as netlink:
             # Without strict checking, the kernel ignores the filter and sends every task's route.
             netlink.setsockopt(_SOL_NETLINK, _NETLINK_GET_STRICT_CHK, 1)
             netlink.send(header + body)
@@ -156,7 +157,15 @@ def _receive(netlink: socket.socket) -> Iterator[bytes]:
             offset += _aligned(length)
 
 
-def _attributes(body: bytes, offset: int) -> dict[int, bytes]:
+def text_attribute(kind: int, text: str) -> bytes:
+    """Encodes a string attribute, with its padding."""
+    value = text.encode() + b"\0"
+    length = _ATTRIBUTE.size + len(value)
+    return (_ATTRIBUTE.pack(length, kind) + value).ljust(_aligned(length), b"\0")
+
+
+def attributes(body: bytes, offset: int) -> dict[int, bytes]:
+    """Returns the values of the attributes that begin at `offset`, by type."""
     found = {}
     while offset < len(body):
         length, kind = _ATTRIBUTE.unpack_from(body, offset)

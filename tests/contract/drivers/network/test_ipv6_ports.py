@@ -19,6 +19,7 @@ from warren.core.traffic import ipv6_ports
 from warren.drivers.balancer import forward_filters
 from warren.drivers.balancer.ipv6 import RelayedPorts
 from warren.drivers.balancer.nftables import Nftables
+from warren.drivers.host.ruleset import Ruleset
 from warren.drivers.relay import addresses
 from warren.drivers.relay.tcp import TcpRelay
 from warren.drivers.relay.udp import IDLE_SECONDS, IPV6_TRANSPARENT, UdpRelay
@@ -423,10 +424,10 @@ async def test_a_missing_relay_is_reported(node: Node) -> None:
 async def test_only_rules_of_iptables_legacy_count_and_not_its_empty_table() -> None:
     with namespaces.own_network():
         run("iptables-legacy -S")
-        empty = await forward_filters.find(("nft",))
+        empty = await forward_filters.find(Ruleset(("nft",)))
         run("iptables-legacy -A FORWARD -p tcp --dport 80 -j DROP")
 
-        assert (empty, await forward_filters.find(("nft",))) == ("", "iptables-legacy")
+        assert (empty, await forward_filters.find(Ruleset(("nft",)))) == ("", "iptables-legacy")
 
 
 async def test_a_host_without_ipv6_is_not_changed() -> None:

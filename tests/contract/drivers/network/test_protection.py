@@ -14,6 +14,7 @@ from warren.drivers.balancer import forward_filters
 from warren.drivers.balancer.nftables import Nftables
 from warren.drivers.firewall.guard import NftablesGuard
 from warren.drivers.firewall.protection import TABLE, NftablesNodeFirewall
+from warren.drivers.host.ruleset import Ruleset
 from warren.model.protection import DEFAULT_NETWORKS, ProtectionRules, merged_networks
 
 from tests.contract.support import namespaces
@@ -169,7 +170,7 @@ async def test_the_default_networks_are_in_the_rules() -> None:
     names = [each.removesuffix("/32").removesuffix("/128") for each in DEFAULT_NETWORKS]
     assert {"169.254.0.0/16", "fd00:ec2::/64"} <= set(names)
     assert [each for each in names if each not in listed] == []
-    assert await forward_filters.find(("nft",)) == ""
+    assert await forward_filters.find(Ruleset(("nft",))) == ""
 
 
 async def test_the_rules_are_restored_after_a_flush_and_removed_by_a_new_process() -> None:
