@@ -37,10 +37,10 @@ class HostProcess(Process):
     """The name of the systemd unit, or `SHIMS` or `SANDBOXES`."""
 
 
-def overhead(name: str, units: str) -> tuple[HostProcess, ...]:
+def overhead(name: str, units: str, fleet: str = FLEET) -> tuple[HostProcess, ...]:
     """Returns all processes of the matching units, and the process of each sandbox."""
     found = []
-    for pid in sorted(cgroups.processes(_host(name).cgroup)):
+    for pid in sorted(cgroups.processes(fleets.existing(fleet).host(name).cgroup)):
         with suppress(OSError):  # it has just exited
             group = Path(f"/proc/{pid}/cgroup").read_text()
             program = os.fsdecode(Path(f"/proc/{pid}/cmdline").read_bytes().partition(b"\0")[0])

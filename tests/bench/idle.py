@@ -1,155 +1,113 @@
-"""Measures the resource usage of idle daemons: `python -m tests.bench.idle [--seconds 30]`.
+"""Measures what idle hosts use: `python -m tests.bench.idle [--seconds 60] [--fleet NAME]`.
 
-Three managers and three workers run 60 tasks as real processes on loopback, with real disks.
-Drivers are fakes, so a worker's result excludes containerd, WireGuard and nftables.
+Three hosts, each a manager and a worker, run ten tasks each. A host's total covers Warren's units,
+containerd, its shims and the sandboxes. It leaves out wireguard-go, which runs only where the
+kernel has no WireGuard. A busy machine raises the results, because it evicts the CPU's caches.
 """
 
 import argparse
-import asyncio
-import signal
-import subprocess
-import sys
-import tempfile
 import time
-from collections.abc import Sequence
-from contextlib import ExitStack
-from dataclasses import dataclass
-from datetime import UTC, datetime
+from collections import defaultdict
+from collections.abc import Mapping
+from contextlib import nullcontext, suppress
+from datetime import timedelta
 from pathlib import Path
+from typing import NamedTuple
 
-from warren import config as configuration
+from warren.client import waits
 from warren.model.services import ServiceSpec
-from warren.testing.fake_balancer import FakeBalancer
-from warren.testing.fake_commands import FakeCommands
-from warren.testing.fake_mesh import FakeMesh
-from warren.testing.fake_network import FakeTaskNetwork
-from warren.testing.fake_prober import FakeProber
-from warren.testing.fake_runtime import FakeRuntime
-from warren.testing.fake_task_files import FakeTaskFiles
-from warren.testing.fake_volumes import fake_mount_drivers
-from warren.worker.network import node_network, traffic
-from warren.worker.session import membership
-from warren.worker.worker import Drivers, Worker
 
-from tests.bench.manager_latency import grow
-from tests.bench.processes import Process
-from tests.contract.support import namespaces
-from tests.contract.support.manager_processes import Host, hosts, wait_until
+from tests.bench import hosts, targets
+from tests.bench.hosts import HostProcess
+from tests.bench.warren_cluster import Warren
+from tests.harness.cluster import Cluster, use_test_contexts
 
-SERVICES = 20
-REPLICAS = 3
-SETTLE = 10.0
-"""The seconds to wait after a deployment before measuring."""
+SERVICE = "idle"
+TASKS_PER_HOST = 10
+SETTLE_SECONDS = 20.0
+"""The time that the sandbox pool needs to fill, and the worker to slow down its polls."""
+TARGET_PERCENT = 1.5
+WIREGUARD_GO = "warren-wireguard"
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Used:
-    """The cumulative resource usage of one process."""
+class Used(NamedTuple):
+    """The resource usage of some processes."""
 
     seconds: float
-    written_bytes: int
     wakes: int
-    """The number of times that its threads have blocked."""
+    """The number of times that their threads have blocked."""
+    written_bytes: int
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
-    parser.add_argument("--seconds", type=float, default=30.0, help="duration of the measurement")
-    parser.add_argument("--worker", type=Path, help=argparse.SUPPRESS)
+    parser.add_argument(
+        "--seconds", type=float, default=60.0, help="a multiple of 30, the period of a shim's work"
+    )
+    parser.add_argument("--fleet", help="use this running cluster of the tests, with m1 to m3")
     options = parser.parse_args()
-    if options.worker is not None:
-        asyncio.run(_work(options.worker))
-        return
-    with ExitStack() as stack:
-        stack.enter_context(namespaces.own_network())
-        directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        made = stack.enter_context(hosts(directory, 3))
-        leader = grow(made)
-        workers = [stack.enter_context(_worker(host)) for host in made]
-        stack.callback(_end, workers)
-        _deploy(leader)
-        time.sleep(SETTLE)
-        _measure(made, leader, workers, options.seconds)
+    use_test_contexts()
+    cluster = Cluster(name=options.fleet or "idle", tuned=False, debian_only=True)
+    with nullcontext() if options.fleet else cluster.installed(), cluster.client() as client:
+        replicas = TASKS_PER_HOST * len(cluster.hosts)
+        spec = ServiceSpec(name=SERVICE, image=f"{cluster.registry}/hello:1", replicas=replicas)
+        client.apply_service(spec, ("image", "replicas"))
+        waits.wait_service(client, SERVICE, timeout=timedelta(minutes=5))
+        leader, placed = client.get_cluster().leader, client.get_service(SERVICE).node_names
+        time.sleep(SETTLE_SECONDS)
+        for host, used in _measure(cluster, options.seconds).items():
+            role = "leader" if host == leader else "follower"
+            _report(f"{host}, {role}, {placed.count(host)} tasks", used, options.seconds)
+    print()
 
 
-def _worker(host: Host) -> "subprocess.Popen[bytes]":
-    arguments = ["-m", "tests.bench.idle", "--worker", str(host.directory / "warren.toml")]
-    with (host.directory / "worker.log").open("ab") as log:
-        return subprocess.Popen([sys.executable, *arguments], stderr=log)
-
-
-def _end(workers: "Sequence[subprocess.Popen[bytes]]") -> None:
-    for worker in workers:
-        worker.terminate()
-
-
-async def _work(path: Path) -> None:
-    """Runs a worker with fake drivers."""
-    config = configuration.load(path)
-    member = membership.load(config.state_dir / "node.json")
-    assert member is not None
-    stop = asyncio.Event()
-    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
-    drivers = Drivers(
-        runtime=FakeRuntime(now=lambda: datetime.now(UTC)),
-        commands=FakeCommands(),
-        prober=FakeProber(),
-        network=node_network.NetworkDrivers(mesh=FakeMesh(), task_network=FakeTaskNetwork()),
-        traffic=traffic.TrafficDrivers(balancer=FakeBalancer()),
-        files=FakeTaskFiles(),
-        mounts=fake_mount_drivers(path.parent / "host"),
-    )
-    await Worker(config, member, drivers).run(stop)
-
-
-def _deploy(leader: Host) -> None:
-    names = [f"web-{number}" for number in range(SERVICES)]
-    with leader.client() as client:
-        for name in names:
-            spec = ServiceSpec(name=name, image="example/web:1", replicas=REPLICAS)
-            client.apply_service(spec, ["image", "replicas"])
-        wait_until(
-            lambda: all(client.get_service(name).status.converged for name in names),
-            "all tasks run",
-            deadline=60.0,
-        )
-
-
-def _measure(
-    made: list[Host], leader: Host, workers: "Sequence[subprocess.Popen[bytes]]", seconds: float
-) -> None:
-    daemons = {}
-    for host, worker in zip(made, workers, strict=True):
-        assert host.process is not None
-        role = "leads" if host is leader else "follows"
-        daemons[f"manager {host.name}, {role}"] = host.process.pid
-        daemons[f"worker {host.name}"] = worker.pid
-    before = {name: _used(pid) for name, pid in daemons.items()}
-    begun = time.monotonic()
+def _measure(cluster: Cluster, seconds: float) -> dict[str, dict[str, Used]]:
+    """Returns what each component of each host uses in this time."""
+    found = {host: hosts.overhead(host, Warren.units, cluster.name) for host in cluster.hosts}
+    before = {host: _used(each) for host, each in found.items()}
     time.sleep(seconds)
-    passed = time.monotonic() - begun
-    print(f"{SERVICES * REPLICAS} tasks, idle for {passed:.0f} s:")
-    for name, pid in sorted(daemons.items()):
-        first, last = before[name], _used(pid)
-        share = (last.seconds - first.seconds) / passed * 100
-        wakes = (last.wakes - first.wakes) / passed
-        written = last.written_bytes - first.written_bytes
-        print(f"  {name:20} {share:5.2f} % of a core, {wakes:4.0f} wakes/s, {written} B written")
+    return {host: _growth(before[host], _used(each)) for host, each in found.items()}
 
 
-def _used(pid: int) -> Used:
-    process = Path(f"/proc/{pid}")
-    threads = (process / "task").glob("*/status")
-    return Used(
-        seconds=Process(pid=pid).seconds,
-        written_bytes=_named(process / "io", "write_bytes"),
-        wakes=sum(_named(thread, "voluntary_ctxt_switches") for thread in threads),
-    )
+def _used(processes: tuple[HostProcess, ...]) -> dict[HostProcess, Used]:
+    found = {}
+    for process in processes:
+        directory = Path(f"/proc/{process.pid}")
+        with suppress(OSError):  # It was a short-lived child, which its parent accounts for.
+            threads = directory.glob("task/*/status")
+            found[process] = Used(
+                seconds=process.seconds_with_children,
+                wakes=sum(_named(thread, "voluntary_ctxt_switches") for thread in threads),
+                written_bytes=_named(directory / "io", "write_bytes"),
+            )
+    return found
 
 
 def _named(path: Path, name: str) -> int:
-    lines = (line.split(":") for line in path.read_text().splitlines())
-    return next(int(value) for key, value in lines if key == name)
+    """Returns a number from a file in /proc, or 0 if its thread has ended."""
+    with suppress(FileNotFoundError, ProcessLookupError):
+        lines = (line.split(":") for line in path.read_text().splitlines())
+        return next(int(value) for key, value, *_ in lines if key == name)
+    return 0
+
+
+def _growth(
+    before: Mapping[HostProcess, Used], after: Mapping[HostProcess, Used]
+) -> dict[str, Used]:
+    rows = defaultdict(list)
+    for process in before.keys() & after.keys():
+        pairs = zip(before[process], after[process], strict=True)
+        rows[process.component].append([last - first for first, last in pairs])
+    return {name: Used(*map(sum, zip(*each, strict=True))) for name, each in rows.items()}
+
+
+def _report(title: str, used: Mapping[str, Used], seconds: float) -> None:
+    total = sum(each.seconds for name, each in used.items() if name != WIREGUARD_GO)
+    targets.report(f"{title}: CPU without wireguard-go", total / seconds * 100, TARGET_PERCENT, "%")
+    for name, each in sorted(used.items(), key=lambda item: -item[1].seconds):
+        share, wakes = each.seconds / seconds * 100, each.wakes / seconds
+        line = f"{name:18} {share:5.2f} % {wakes:5.0f} wake-ups/s {each.written_bytes:9} B written"
+        print(f"\n  {line}", end="")
 
 
 if __name__ == "__main__":
