@@ -4,13 +4,12 @@ The file system for volumes is deliberately excluded, because a task that could 
 volume must be able to start.
 """
 
-import asyncio
 import logging
 from collections.abc import Sequence
 from pathlib import Path
 
 from warren.core.cluster import conditions
-from warren.drivers.host import disks
+from warren.drivers.host import disks, polling
 from warren.drivers.runtime.protocols import ImageStore
 from warren.model.errors import WarrenError
 from warren.worker.conditions import Check
@@ -39,7 +38,7 @@ class DiskCheck:
                 await self.check()
             except Exception:
                 log.exception("disk check failed")
-            await asyncio.sleep(INTERVAL_SECONDS)
+            await polling.wait_tick(INTERVAL_SECONDS)
 
     async def check(self) -> None:
         """Measures every file system once."""

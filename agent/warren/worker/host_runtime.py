@@ -4,13 +4,13 @@ A refresh that finds no newer packages changes only that file and restarts nothi
 polled. A file that cannot be read is reported in the node's description, and stops nothing.
 """
 
-import asyncio
 import json
 import logging
 import re
 from datetime import UTC, datetime
 from pathlib import Path
 
+from warren.drivers.host import polling
 from warren.model.host_runtimes import HostRuntime, RuntimeName
 from warren.worker.notify import LatestValue
 
@@ -33,7 +33,7 @@ class HostRuntimeMonitor:
         """Polls the file until canceled. With the system runtime, it returns immediately."""
         while self._path is not None:
             self.read()
-            await asyncio.sleep(INTERVAL_SECONDS)
+            await polling.wait_tick(INTERVAL_SECONDS)
 
     def read(self) -> HostRuntime:
         """Returns the current runtime, and queues it for the manager if it has changed."""

@@ -133,6 +133,7 @@ def _drivers(config: Config, member: NodeMembership) -> Drivers:
         runtime=runtime,
         reserve=runtime.reserve,
         read_cdi_specs=cdi.read_specs,
+        cdi_dirs=cdi.SPEC_DIRS,
         commands=ContainerdCommands(config.runtime_endpoint, config.run_dir / "commands"),
         images=CriImages(config.runtime_endpoint, registry_config_dir=config.registry_config_dir),
         content=content,

@@ -14,6 +14,7 @@ from contextlib import suppress
 from datetime import timedelta
 from typing import Generic, TypeVar
 
+from warren.drivers.host import polling
 from warren.model.backoff import Backoff
 from warren.model.errors import PartlyApplied, WarrenError
 from warren.retrying import RetryBackoff
@@ -85,15 +86,18 @@ class SyncLoop(Generic[D]):
         loop = asyncio.get_running_loop()
         while True:
             began = loop.time()
+            has_changed = self._changed.is_set()
             self._changed.clear()
             await self._sync()
             if self._error:
                 await self._retrying.wait(self._wait_change())
                 continue
             self._retrying.succeeded()
-            await asyncio.sleep(min((loop.time() - began) * COOLDOWN_RATIO, COOLDOWN_SECONDS_MAX))
+            if has_changed:
+                cooldown = (loop.time() - began) * COOLDOWN_RATIO
+                await asyncio.sleep(min(cooldown, COOLDOWN_SECONDS_MAX))
             with suppress(TimeoutError):
-                async with asyncio.timeout(RESYNC_SECONDS):
+                async with asyncio.timeout(polling.until_tick(RESYNC_SECONDS)):
                     await self._wait_change()
 
     async def _wait_change(self) -> None:

@@ -10,6 +10,7 @@ import logging
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from pathlib import Path
 
 import grpc
 
@@ -114,6 +115,8 @@ class Drivers:
     """The sandbox pool. With None, each task waits for its sandbox to be created."""
     read_cdi_specs: Callable[[], CdiSpecs] | None = None
     """Reads the host's CDI specs. With None, the node has no counted devices."""
+    cdi_dirs: tuple[Path, ...] = ()
+    """The directories in which a first spec appears. With none, `read_cdi_specs` is polled."""
     proxies: ProxyDrivers | None = None
     """The drivers for the proxies of tasks. With None, the node gets no such task."""
     border: BorderDrivers | None = None
@@ -206,6 +209,7 @@ class Worker:
         self._devices = DeviceManager(
             drivers.runtime,
             read_specs=drivers.read_cdi_specs,
+            spec_dirs=drivers.cdi_dirs,
             allowed_kinds=config.device_kinds,
             path=config.state_dir / "worker" / "devices.json",
             running=self._running_tasks,

@@ -1,4 +1,4 @@
-"""Reads from /proc which ports are in use by processes on this host.
+"""Finds out which ports are in use by processes on this host.
 
 The rule for a published port takes precedence over any process that listens on the port, and would
 shadow it (sshd, for example). Only sockets that are reachable through a host address count. Sockets
@@ -17,14 +17,17 @@ from ipaddress import IPv6Address
 from pathlib import Path
 from typing import NamedTuple
 
-from warren.drivers.host import fallbacks
+from warren.drivers.host import fallbacks, socket_dumps
 from warren.drivers.host.commands import run
+from warren.drivers.host.pyroute2_parts import NetlinkError
 from warren.model.errors import DriverError
 from warren.model.services import Protocol
 
 _LISTENING = {Protocol.TCP: "0A", Protocol.UDP: "07"}
 _WILDCARD_IPV6 = "0" * 32
 _WILDCARDS = {"00000000", _WILDCARD_IPV6}
+_TCP_TABLES = {Path("/proc/net/tcp"): socket.AF_INET, Path("/proc/net/tcp6"): socket.AF_INET6}
+"""The files that have a faster equivalent, unless the kernel lacks the module tcp_diag."""
 
 ProtocolPort = tuple[Protocol, int]
 
@@ -123,6 +126,10 @@ async def _ipv6_only_inodes() -> set[str]:
 
 def _listening(table: Path, protocol: Protocol) -> Iterator[tuple[str, int, str]]:
     """Yields the address, port and inode of each listener. The kernel lists listeners first."""
+    if table in _TCP_TABLES:
+        with suppress(NetlinkError):
+            yield from socket_dumps.tcp_listeners(_TCP_TABLES[table])
+            return
     with (
         fallbacks.on_os_error(f"{table} is not checked for ports in use"),
         table.open(encoding="ascii") as lines,

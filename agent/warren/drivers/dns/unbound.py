@@ -104,6 +104,7 @@ class Unbound:
         """The records that unbound has, or None if they must be read from the files."""
         self._config: ResolverConfig | None = None
         """The config that unbound has, or None if it was not fully applied."""
+        self._shards = [directory / _shard_name(number) for number in range(SHARDS)]
         self._changing = directory / "changing"
         self._last_validation = "", ""
         """The settings that were last validated, and their error, if any."""
@@ -204,13 +205,12 @@ class Unbound:
         """
         invalid = [reason for each in config.forwarders if (reason := _ADDRESS.check(each))]
         given = tuple(each for each in config.forwarders if not _ADDRESS.check(each))
-        shards = [self._directory / _shard_name(number) for number in range(SHARDS)]
         forwarders = unbound_settings.without_loops(
             given or _read_dns_servers(self._resolv_conf),
             own=config.listen,
             resolved_upstreams=_read_dns_servers(self._resolved_servers),
         )
-        settings = unbound_settings.render(config, forwarders, self._directory, shards)
+        settings = unbound_settings.render(config, forwarders, self._directory, self._shards)
         config_errors = tuple(f"cluster.dns_forwarders: {reason}" for reason in invalid)
         current = self._read("unbound.conf")
         if settings == current or not (reason := await self._validate(settings)):

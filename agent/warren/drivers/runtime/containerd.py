@@ -54,6 +54,7 @@ from warren.drivers.runtime import (
 )
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime.protocols import ExecOutput, StartRequest
+from warren.drivers.runtime.run_cache import RunCache
 from warren.files import write_atomic
 from warren.model import containers, registries, signals
 from warren.model.backoff import Backoff
@@ -129,12 +130,13 @@ class Containerd:
         self._reader = cri_instances.InstanceReader(
             self._runtime, cluster_id, hides_reserve=keeps_reserve
         )
+        self._configuration = RunCache(endpoint, self._status_info)
         self.reserve = reserve.SandboxPool(
             self._reader,
             make=self._run_reserve_sandbox,
             remove=lambda sandbox_id: self._remove(sandbox_id, ""),
             is_usable=lambda: reserve.has_containerd_api(self._open()),
-            status=self._status_info,
+            status=self._configuration.get,
             image_digest=self._image_digest,
         )
         self._exits = containerd_events.ExitEvents(self._open)
@@ -155,7 +157,7 @@ class Containerd:
 
     async def network_dir(self) -> Path | None:
         """Returns the runtime's CNI directory, or None if it reports none, as with CRI-O."""
-        information = await self._status_info()
+        information = await self._configuration.get()
         directory = json.loads(information.get("cniconfig", "{}")).get("PluginConfDir")
         return Path(directory) if directory else None
 

@@ -30,6 +30,7 @@ from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime.containerd_calls import NAMESPACE
 from warren.drivers.runtime.image_sources import PulledImages
 from warren.drivers.runtime.registry_client import RegistryClient
+from warren.drivers.runtime.run_cache import RunCache
 from warren.model import image_settings
 from warren.model.errors import RuntimeUnavailable
 from warren.model.image_names import full_name
@@ -56,6 +57,7 @@ class CriImages:
         self._registry_dir = registry_config_dir
         self._channel: grpc.aio.Channel | None = None
         self._sources = PulledImages()
+        self._mountpoint = RunCache(endpoint, self._find_mountpoint)
         self._sandboxes: dict[str, str] = {}
         """The image of each sandbox, which never changes."""
         self._registries = RegistryClient()
@@ -80,6 +82,9 @@ class CriImages:
             await self._images().RemoveImage(request, timeout=_REMOVAL_TIMEOUT)
 
     async def disk(self) -> DiskSpace:
+        return await disks.measure(await self._mountpoint.get())
+
+    async def _find_mountpoint(self) -> str:
         with cri_errors.translated("get the image file system"):
             response = await self._images().ImageFsInfo(
                 cri.ImageFsInfoRequest(), timeout=_CALL_TIMEOUT
@@ -87,7 +92,7 @@ class CriImages:
         mountpoints = [each.fs_id.mountpoint for each in response.image_filesystems]
         if not mountpoints:
             raise RuntimeUnavailable("the container runtime reports no image file system")
-        return await disks.measure(mountpoints[0])
+        return mountpoints[0]
 
     async def misfit(self, image: str) -> str:
         _, image_spec = await self._image_status(image)

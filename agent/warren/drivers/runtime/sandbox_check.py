@@ -9,7 +9,6 @@ import os
 import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
-from pathlib import Path
 
 import grpc
 
@@ -58,16 +57,20 @@ class SandboxCheck:
         self._expires_at = time.monotonic() + VALID_SECONDS
 
     async def _read_inputs(self) -> object:
-        """Returns the runtime's configuration, programs and plugins, and its image's digest."""
+        """Returns the runtime's configuration, programs and CNI files, and its image's digest."""
         status = dict(await self._status())
-        directories = json.loads(status.get("cniconfig", "{}")).get("PluginDirs") or ()
+        cni = json.loads(status.get("cniconfig", "{}"))
+        directories = filter(None, (*(cni.get("PluginDirs") or ()), cni.get("PluginConfDir")))
         digest = await self._image_digest(self._image) if self._image else ""
         return status, set(_change_times(directories)), digest
 
 
-def _change_times(plugin_directories: Iterable[str]) -> Iterator[tuple[Path, int]]:
-    plugins = (path for each in plugin_directories for path in Path(each).glob("*"))
+def _change_times(cni_directories: Iterable[str]) -> Iterator[tuple[str, int]]:
     # A package that replaces or removes the OCI runtime or the shim changes their directory.
-    for path in (*map(Path, os.get_exec_path()), *plugins):
+    paths = os.get_exec_path()
+    for directory in cni_directories:
+        with suppress(OSError), os.scandir(directory) as entries:
+            paths += (entry.path for entry in entries)
+    for path in paths:
         with suppress(OSError):
-            yield path, path.stat().st_ctime_ns
+            yield path, os.stat(path).st_ctime_ns  # noqa: PTH116 - paths would triple the cost

@@ -4,12 +4,12 @@ A full file is renamed, and the runtime is asked to open a new one. If that fail
 undone, because a log that keeps growing is better than one that cannot be found.
 """
 
-import asyncio
 import logging
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 from pathlib import Path
 
+from warren.drivers.host import polling
 from warren.drivers.runtime.protocols import Runtime
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
@@ -37,11 +37,11 @@ class LogRotator:
     async def run(self) -> None:
         """Checks the logs periodically until canceled."""
         retrying = RetryBackoff(BACKOFF)
-        await asyncio.sleep(CHECK_SECONDS)
+        await polling.wait_tick(CHECK_SECONDS)
         while True:
             if all([await self._check(instance) for instance in self._running()]):
                 retrying.succeeded()
-                await asyncio.sleep(CHECK_SECONDS)
+                await polling.wait_tick(CHECK_SECONDS)
             else:
                 await retrying.wait()
 

@@ -2,10 +2,9 @@
 
 They come from the components' configuration and not from their sockets, so that a port stays
 reserved while its component is stopped. etcd is installed and removed without a restart of the
-worker, so its files are polled.
+worker, so its files are watched.
 """
 
-import asyncio
 import logging
 import re
 from collections.abc import Callable, Iterator
@@ -13,6 +12,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from warren.config import Config
+from warren.drivers.host import polling
 from warren.model.errors import WarrenError
 from warren.model.reserved_ports import ETCD, METRICS_PORT, ReservedPort
 from warren.store.etcd import settings
@@ -28,7 +28,7 @@ _PORT = re.compile(r":(\d+)(?=/?(?:[,']|$))")
 
 
 class HostPortMonitor:
-    """Polls the host's reserved ports, and calls `on_change` when they have changed."""
+    """Follows the host's reserved ports, and calls `on_change` when they have changed."""
 
     def __init__(
         self, config: Config, on_change: Callable[[], None], etcd_unit: Path = ETCD_UNIT
@@ -44,10 +44,12 @@ class HostPortMonitor:
         """The changes of `ports`, whose current value is sent in Hello."""
 
     async def run(self) -> None:
-        """Polls until canceled."""
-        while True:
-            await asyncio.sleep(INTERVAL_SECONDS)
-            self.poll()
+        """Reads the ports after each change of their files, until canceled."""
+        with polling.FileWatch() as watch:
+            while True:
+                watch.add(self._etcd_unit, self._config.etcd_settings)
+                self.poll()
+                await watch.wait(INTERVAL_SECONDS)
 
     def poll(self) -> None:
         """Reads the ports again."""

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta
 
+from warren.drivers.host import polling
 from warren.drivers.wireguard.protocols import Mesh, MeshConfig
 from warren.model.assignments import Assignment
 from warren.model.nodes import DEFAULT_MESH_KEEPALIVE, NodeMesh
@@ -147,9 +148,8 @@ class MeshController:
         with links.watch(self.on_link_change):
             seen = self._index_of(self._interface)
             while True:
-                is_time = not await self._wait(
-                    WATCH_SECONDS if self._is_peer_switching() else RESYNC_SECONDS
-                )
+                idle = polling.until_tick(RESYNC_SECONDS)
+                is_time = not await self._wait(WATCH_SECONDS if self._is_peer_switching() else idle)
                 index, desired = self._index_of(self._interface), self._sync_loop.desired
                 if index != seen and index not in (None, self._index):
                     self._sync_loop.resync()

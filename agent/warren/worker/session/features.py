@@ -1,8 +1,8 @@
 """Tracks the features that this node reports. Proxies need HAProxy, which may come at any time."""
 
-import asyncio
 from collections.abc import Callable
 
+from warren.drivers.host import polling
 from warren.model.features import ALL_FEATURES, Feature
 from warren.worker.notify import LatestValue
 
@@ -23,7 +23,7 @@ class FeatureMonitor:
         """Polls until canceled."""
         while True:
             self.read()
-            await asyncio.sleep(INTERVAL_SECONDS)
+            await polling.wait_tick(INTERVAL_SECONDS)
 
     def read(self) -> tuple[str, ...]:
         """Returns the current features, and queues them for the manager if they have changed."""

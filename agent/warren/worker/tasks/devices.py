@@ -13,6 +13,7 @@ from pathlib import Path
 
 from warren.core.tasks import devices
 from warren.core.tasks.devices import Identity, Inventory
+from warren.drivers.host import polling
 from warren.drivers.runtime.protocols import Runtime
 from warren.files import write_atomic
 from warren.model.cdi import CdiDevice, CdiSpecs, ContainerEdits
@@ -37,6 +38,7 @@ class DeviceManager:
         runtime: Runtime,
         *,
         read_specs: Callable[[], CdiSpecs] | None = None,
+        spec_dirs: Collection[Path] = (),
         allowed_kinds: Collection[str] = (),
         path: Path | None = None,
         running: Callable[[], Iterable[Task]] = tuple,
@@ -44,6 +46,8 @@ class DeviceManager:
         """Without `read_specs`, the node has no devices. `running` returns the running tasks."""
         self._runtime = runtime
         self._read_specs = read_specs
+        self._spec_dirs = spec_dirs
+        self._has_specs = False
         self._allowed_kinds = allowed_kinds
         self._path = path
         self._running = running
@@ -54,16 +58,22 @@ class DeviceManager:
         self.updates = LatestValue[NodeDevices]()
 
     async def run(self) -> None:
-        """Polls the specs until canceled."""
-        while self._read_specs is not None:
-            await self.scan()
-            await asyncio.sleep(INTERVAL_SECONDS)
+        """Follows the specs until canceled. Existing ones are polled, as they name other files."""
+        with polling.FileWatch() as watch:
+            while self._read_specs is not None:
+                watch.add(*self._spec_dirs)
+                await self.scan()
+                if self._has_specs:
+                    await polling.wait_tick(INTERVAL_SECONDS)
+                else:
+                    await watch.wait(INTERVAL_SECONDS)
 
     async def scan(self) -> NodeDevices:
         """Returns the current devices, and queues them for the manager if they have changed."""
         if self._read_specs is None:
             return self._inventory.report
         specs = await asyncio.to_thread(self._read_specs)
+        self._has_specs = bool(specs.devices or specs.problems)
         can_apply = not specs.devices or await self._runtime_can_apply()
         before = self._inventory.report
         self._inventory = devices.inventory(specs, self._allowed_kinds, can_apply=can_apply)

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import timedelta
 
+from warren.drivers.host import polling
 from warren.drivers.runtime.protocols import Runtime
 from warren.model.backoff import Backoff
 from warren.model.errors import Unsupported, WarrenError
@@ -141,10 +142,11 @@ class Observer:
                 continue
             self._retrying.succeeded()
             is_idle = self._has_exit_events and self._idle_polls >= IDLE_POLLS
-            interval = IDLE_INTERVAL if is_idle else POLL_INTERVAL
+            idle = polling.until_tick(IDLE_INTERVAL.total_seconds())
+            seconds = idle if is_idle else POLL_INTERVAL.total_seconds()
             retry = next(self._exit_retries, None)
             try:
-                async with asyncio.timeout(retry or interval.total_seconds()):
+                async with asyncio.timeout(retry or seconds):
                     await self._poll_requested.wait()
             except TimeoutError:
                 self._idle_polls += retry is None

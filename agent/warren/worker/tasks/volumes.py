@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from warren.core.placement import volume_filters
-from warren.drivers.host import threads
+from warren.drivers.host import polling, threads
 from warren.drivers.host.protocols import Mount
 from warren.drivers.volumes import volume_files, volume_records
 from warren.drivers.volumes.protocols import MountDrivers, VolumeDriver
@@ -63,6 +63,8 @@ _PROGRAM_DEADLINE = 3 * DEADLINE
 may have to wait for another one first.
 """
 _FREEZE_WAIT = timedelta(seconds=30)
+_EMPTY_SCAN_INTERVAL = timedelta(seconds=5)
+"""The interval on a node without volumes. A volume in the assignment causes a scan at once."""
 _MEASURE_INTERVAL_RATIO = 20
 """The minimum interval between measurements, as a multiple of the last one's duration."""
 _SHARED, _OWNER_END = "shared.", "+"
@@ -469,8 +471,9 @@ class VolumeManager:
             has_volumes = has_volumes or bool(volumes) or report != VolumeReport()
             if has_volumes:
                 self.reports.put(report)
+            interval = SCAN_INTERVAL if has_volumes else _EMPTY_SCAN_INTERVAL
             with suppress(TimeoutError):
-                async with asyncio.timeout(SCAN_INTERVAL.total_seconds()):
+                async with asyncio.timeout(polling.until_tick(interval.total_seconds())):
                     await self._scan_due.wait()
 
     def _report_drivers(self) -> None:

@@ -1,13 +1,18 @@
 """Tests that a worker finds the ports of etcd and of its metrics in the host's configuration."""
 
+import asyncio
 import shlex
 from pathlib import Path
 
 import jinja2
 import pytest
 from warren.config import Config
+from warren.drivers.host import polling
 from warren.model.reserved_ports import ETCD, ReservedPort
+from warren.worker.network import host_ports
 from warren.worker.network.host_ports import ETCD_UNIT, HostPortMonitor
+
+from tests.unit.worker.worker_kit import running
 
 ROLE = Path(__file__).parents[4] / "roles/etcd"
 
@@ -68,3 +73,16 @@ def test_metrics_have_a_port_only_on_the_mesh(tmp_path):
     monitor = monitor_in(tmp_path, [], metrics_address="mesh:7447", worker_metrics_address="unix")
 
     assert [each.port for each in monitor.ports] == [7447]
+
+
+async def test_a_running_monitor_notices_that_etcd_comes_and_goes(tmp_path, monkeypatch):
+    monkeypatch.setattr(host_ports, "INTERVAL_SECONDS", 0.001)
+    (tmp_path / "unit").write_text(etcd_unit())
+    monitor, found = monitor_in(tmp_path, []), []
+
+    async with running(monitor.run()), asyncio.timeout(polling.SAFETY_SECONDS / 2):
+        for step in (Path.unlink, lambda unit: unit.write_text(etcd_unit())):
+            step(tmp_path / "unit")
+            found.append([each.port for each in await monitor.updates.wait_update()])
+
+    assert found == [[], [12379, 12380]]

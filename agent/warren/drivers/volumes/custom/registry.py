@@ -14,7 +14,7 @@ from datetime import timedelta
 from importlib.metadata import EntryPoint, entry_points
 from pathlib import Path
 
-from warren.drivers.host import fallbacks
+from warren.drivers.host import fallbacks, polling
 from warren.drivers.volumes.custom import programs
 from warren.drivers.volumes.custom.entry_points import GROUP, EntryPointVolumes
 from warren.drivers.volumes.protocols import VolumeDriver
@@ -79,20 +79,26 @@ class DriverRegistry:
         async with asyncio.TaskGroup() as group:
             for point in self._points.values():
                 group.create_task(self._serve_entry_point(point))
-            known: dict[str, _Signature] = {}
-            loading: dict[str, asyncio.Task[None]] = {}
-            while True:
-                found = self._scan()
-                for name in (self._statuses.keys() | known.keys()) - {*found, *self._points}:
-                    if name in loading:
-                        loading.pop(name).cancel()
-                    self._set(name, None)
-                for name in (name for name in found if found[name] != known.get(name)):
-                    if name in loading:
-                        loading[name].cancel()
-                    loading[name] = group.create_task(self._load_program(name))
-                known = found
-                await asyncio.sleep(POLL_INTERVAL.total_seconds())
+            with polling.FileWatch() as watch:
+                await self._follow_programs(group, watch)
+
+    async def _follow_programs(self, group: asyncio.TaskGroup, watch: polling.FileWatch) -> None:
+        known: dict[str, _Signature] = {}
+        loading: dict[str, asyncio.Task[None]] = {}
+        while True:
+            watch.add(self._directory, *(self._directory / name for name in known))
+            found = self._scan()
+            for name in (self._statuses.keys() | known.keys()) - {*found, *self._points}:
+                if name in loading:
+                    loading.pop(name).cancel()
+                self._set(name, None)
+            for name in (name for name in found if found[name] != known.get(name)):
+                if name in loading:
+                    loading[name].cancel()
+                loading[name] = group.create_task(self._load_program(name))
+            is_watched, known = found.keys() <= known.keys(), found
+            if is_watched:  # A new program may be a link, whose target needs its own watch.
+                await watch.wait(POLL_INTERVAL.total_seconds())
 
     def _scan(self) -> dict[str, _Signature]:
         """Returns the programs by name. Hidden files are those that are still being written."""
