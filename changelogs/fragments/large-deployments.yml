@@ -2,8 +2,8 @@
 minor_changes:
   - Deployments - ``warren apply``, ``warren compose up``, ``warren compose start`` and the modules wait for all services
     at once, instead of two seconds for each. The jobs that a Compose service depends on run at the same time.
-  - Load balancing - one endpoint change of a service with 1,000 replicas takes each node tens of milliseconds instead
-    of several seconds.
+  - Load balancing - one endpoint change of a service with 100 or 1,000 replicas takes each node tens of milliseconds
+    instead of seconds.
   - Declarations - the time for which a large apply makes other writes wait grows linearly with its size, also for the
     services of a stack or a Compose project, for routes, and for services that write to volumes.
 bugfixes:

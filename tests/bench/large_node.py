@@ -66,7 +66,7 @@ def steps() -> list[tuple[str, Mapping[str, ServiceTraffic]]]:
         {f"service-{number}": a_service(number, count) for number, count in enumerate(REPLICAS)}
     )
     found = [("all endpoints", services), ("no change", services)]
-    for name in ("service-1", "service-0"):
+    for name in ("service-1", "service-1", "service-0"):  # The first change after a load is faster.
         endpoints = services[name].endpoints
         services = maps.put(services, name, replace(services[name], endpoints=endpoints[1:]))
         found.append((f"one endpoint of {len(endpoints)}", services))

@@ -10,7 +10,7 @@ The `ranges` layout uses this one for its large frontends.
 from collections.abc import Collection, Iterator, Mapping
 
 from warren.drivers.balancer import nftables_text as text
-from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff, Share
+from warren.drivers.balancer.plan import ANY_PORT, SHARES, Distribution, Frontend, PlanDiff, Share
 
 _PREFIX = "to_"
 _MAP_TYPES = {
@@ -71,6 +71,11 @@ class ChainsLayout:
 
     def statements(self, shares: tuple[Share, ...], *, by_source: bool) -> Iterator[str]:
         """Yields the part of each rule that selects an endpoint. One of them always matches."""
+        if not by_source and _is_even(shares):
+            # Intervals would slow down every update, before which nft reads all such maps.
+            parts = ", ".join(f"{index} : {text.target(s)}" for index, s in enumerate(shares))
+            yield f"dnat ip to numgen random mod {len(shares)} map {{ {parts} }}"
+            return
         number = text.SOURCE_HASH if by_source else "numgen random mod 10000"
         parts = ", ".join(f"{s.first}-{s.last} : {text.target(s)}" for s in shares)
         yield f"dnat ip to {number} map {{ {parts} }}"
@@ -85,6 +90,12 @@ class ChainsLayout:
                     f"add rule {text.TABLE} {_name(frontend)} {source_match}meta l4proto "
                     f"{frontend.protocol.value} {statement}\n"
                 )
+
+
+def _is_even(shares: tuple[Share, ...]) -> bool:
+    """Returns True if there are several shares, and they are those of equal weights."""
+    count = len(shares)
+    return count > 1 and all(s.first == SHARES * index // count for index, s in enumerate(shares))
 
 
 def _verdict_updates(verb: str, frontends: list[Frontend]) -> Iterator[str]:

@@ -26,9 +26,9 @@ from warren.drivers.balancer import nftables_text as text
 from warren.drivers.balancer.plan import ANY_PORT, Distribution, Frontend, PlanDiff, Share
 
 SHARDS = 16
-LARGE = 200
+LARGE = 16
 """The number of intervals from which a frontend has its own chain. A lower one does not pay,
-because every update gets slower with the number of such chains.
+because every update and every load gets slower with the number of such chains.
 """
 _KEYS = {
     "open": "ip daddr . ip protocol",

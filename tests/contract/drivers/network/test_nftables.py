@@ -611,6 +611,16 @@ async def test_a_table_with_a_large_service_in_the_shared_maps_is_taken_over(
     assert FIRST not in run("nft list table ip warren")
 
 
+@only_ranges
+@pytest.mark.parametrize("affinity", Affinity)
+async def test_nft_can_list_the_chain_of_a_large_service(
+    nftables: Nftables, affinity: Affinity
+) -> None:
+    await apply(nftables, large(FIRST, affinity=affinity))
+
+    assert f"{FIRST} . 8080" in run("nft list table ip warren")
+
+
 async def test_the_same_services_are_not_written_again(network: Network, tmp_path: Path) -> None:
     calls = tmp_path / "calls"
     command = ("sh", "-c", f'echo "$1" >>{calls}; exec nft "$@"', "nft")

@@ -184,8 +184,17 @@ def test_with_chains_a_change_rewrites_the_chain_of_the_frontend() -> None:
     ] == [
         "flush chain ip warren to_10.92.0.1_tcp_80",
         "add rule ip warren to_10.92.0.1_tcp_80 meta l4proto tcp dnat ip to "
-        "numgen random mod 10000 map { 0-4999 : 10.88.1.2 . 8080, 5000-9999 : 10.88.2.3 . 8080 }",
+        "numgen random mod 2 map { 0 : 10.88.1.2 . 8080, 1 : 10.88.2.3 . 8080 }",
     ]
+
+
+@pytest.mark.parametrize(("second", "by_source"), [(5001, False), (5000, True)])
+def test_with_chains_weights_and_affinity_need_intervals(second: int, *, by_source: bool) -> None:
+    shares = (Share(0, second - 1, "10.88.1.2", 80), Share(second, 9999, "10.88.2.2", 80))
+
+    (statement,) = ChainsLayout().statements(shares, by_source=by_source)
+
+    assert statement.endswith(f"0-{second - 1} : 10.88.1.2 . 80, {second}-9999 : 10.88.2.2 . 80 }}")
 
 
 def test_a_chain_is_deleted_one_change_after_its_frontend() -> None:
