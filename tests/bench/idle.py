@@ -17,7 +17,7 @@ from typing import NamedTuple
 from warren.client import waits
 from warren.model.services import ServiceSpec
 
-from tests.bench import hosts, targets
+from tests.bench import figures, hosts
 from tests.bench.hosts import HostProcess
 from tests.bench.warren_cluster import Warren
 from tests.harness.cluster import Cluster, use_test_contexts
@@ -26,7 +26,6 @@ SERVICE = "idle"
 TASKS_PER_HOST = 10
 SETTLE_SECONDS = 20.0
 """The time that the sandbox pool needs to fill, and the worker to slow down its polls."""
-TARGET_PERCENT = 1.5
 WIREGUARD_GO = "warren-wireguard"
 
 
@@ -55,10 +54,12 @@ def main() -> None:
         waits.wait_service(client, SERVICE, timeout=timedelta(minutes=5))
         leader, placed = client.get_cluster().leader, client.get_service(SERVICE).node_names
         time.sleep(SETTLE_SECONDS)
+        totals = []
         for host, used in _measure(cluster, options.seconds).items():
             role = "leader" if host == leader else "follower"
-            _report(f"{host}, {role}, {placed.count(host)} tasks", used, options.seconds)
-    print()
+            title = f"{host}, {role}, {placed.count(host)} tasks"
+            totals.append(_report(title, used, options.seconds))
+    figures.offer("idle CPU usage of a host, without wireguard-go", *figures.summary(totals))
 
 
 def _measure(cluster: Cluster, seconds: float) -> dict[str, dict[str, Used]]:
@@ -101,13 +102,16 @@ def _growth(
     return {name: Used(*map(sum, zip(*each, strict=True))) for name, each in rows.items()}
 
 
-def _report(title: str, used: Mapping[str, Used], seconds: float) -> None:
-    total = sum(each.seconds for name, each in used.items() if name != WIREGUARD_GO)
-    targets.report(f"{title}: CPU without wireguard-go", total / seconds * 100, TARGET_PERCENT, "%")
+def _report(title: str, used: Mapping[str, Used], seconds: float) -> float:
+    """Prints a host's usage, and returns its total in percent of a core."""
+    total = sum(each.seconds for name, each in used.items() if name != WIREGUARD_GO) / seconds * 100
+    print(f"{title}: {total:.2f} % CPU without wireguard-go")
     for name, each in sorted(used.items(), key=lambda item: -item[1].seconds):
         share, wakes = each.seconds / seconds * 100, each.wakes / seconds
-        line = f"{name:18} {share:5.2f} % {wakes:5.0f} wake-ups/s {each.written_bytes:9} B written"
-        print(f"\n  {line}", end="")
+        print(
+            f"  {name:18} {share:5.2f} % {wakes:5.0f} wake-ups/s {each.written_bytes:9} B written"
+        )
+    return total
 
 
 if __name__ == "__main__":
