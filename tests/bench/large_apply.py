@@ -8,10 +8,12 @@ linear. The log is a fake, so the times exclude replication.
 import argparse
 import asyncio
 import logging
+import multiprocessing
 import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Callable, Mapping
+from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -20,6 +22,7 @@ from warren.api import methods
 from warren.client.calls.declaration_calls import request_of
 from warren.manager.authorization import ROOT
 from warren.model import declarations
+from warren.store.raft import gc_tuning
 
 from tests.harness.in_memory.loop import background_loop
 from tests.harness.in_memory.manager import InMemoryManager, isolated
@@ -62,7 +65,6 @@ def main() -> None:
     parser.add_argument("kinds", nargs="*", metavar="KIND", help=f"any of {', '.join(KINDS)}")
     parser.add_argument("--services", type=int, nargs="+", default=[1000, 4000])
     options = parser.parse_args()
-    logging.disable(logging.WARNING)  # The manager would report that it stalls.
     for kind in options.kinds or KINDS:
         for count in options.services:
             seconds = locked_seconds(kind, count)
@@ -72,6 +74,14 @@ def main() -> None:
 
 def locked_seconds(kind: str, count: int) -> float:
     """Returns the CPU time for which an apply of `count` new services holds the write lock."""
+    with ProcessPoolExecutor(mp_context=multiprocessing.get_context("spawn")) as pool:
+        return pool.submit(_measure, kind, count).result()
+
+
+def _measure(kind: str, count: int) -> float:
+    """Runs in a new process, whose garbage collector is set up like that of a manager."""
+    logging.disable(logging.WARNING)  # The manager would report that it stalls.
+    gc_tuning.enable_short_collections()
     declaration, ownership = _declaration(kind, count), declarations.Ownership(owner="shop")
     request = request_of(declaration, ownership, dry_run=False, foresee=False)
     with (
