@@ -19,6 +19,7 @@ from dataclasses import fields, is_dataclass
 from datetime import UTC, datetime, timedelta
 from enum import Enum
 from functools import cache, partial
+from itertools import compress, count
 from typing import (
     TYPE_CHECKING,
     Annotated,
@@ -35,6 +36,7 @@ from typing import (
 from google.protobuf.message import Message
 
 from warren.api import warren_pb2
+from warren.model import records
 from warren.model.errors import InvalidInput
 from warren.model.records import replace, tuple_getter
 
@@ -44,8 +46,8 @@ if TYPE_CHECKING:
 M = TypeVar("M")
 Encoder = Callable[[Any, Any, str], None]
 """Sets `message.field` from a value: (message, value, field name)."""
-Decoder = Callable[[Any, str], Any]
-"""Reads `message.field`: (message, field name)."""
+Decoder = Callable[[Any], Any]
+"""Converts the value of a message's field."""
 
 
 def to_message(value: object) -> Any:
@@ -58,13 +60,10 @@ def to_message(value: object) -> Any:
 def from_message(message: Message, kind: type[M]) -> M:
     """Converts a message to the dataclass `kind`. Raises InvalidInput if it is malformed."""
     try:
-        codec = _class_codec(kind)
-        values = dict(zip(codec.scalars, codec.read_scalars(message), strict=True))
-        for name, read in codec.others:
-            values[name] = read(message, name)
-        return kind(**values)
+        record: M = _reader(kind, type(message))(message)  # type: ignore[arg-type]
     except (ValueError, KeyError, OverflowError) as error:
         raise InvalidInput(f"malformed {kind.__name__}: {error}") from error
+    return record
 
 
 def command_to_bytes(command: "commands.Command") -> bytes:
@@ -125,56 +124,102 @@ def _command_from_message(message: warren_pb2.Command) -> "commands.Command":
 
 def _fill(message: Any, value: object) -> None:
     """Sets the message's fields. It skips None, and the empty values that unset fields read as."""
-    for name, write, is_optional in _class_codec(type(value)).writers:
-        current = getattr(value, name)
-        if current is not None and (current or is_optional):
-            write(message, current, name)
+    values_of, writers, optional = _writer(type(value))  # type: ignore[arg-type]
+    values = values_of(value)
+    for at in compress(count(), values):
+        name, write = writers[at]
+        write(message, values[at], name)
+    for at in optional:
+        if not values[at] and values[at] is not None:
+            name, write = writers[at]
+            write(message, values[at], name)
 
 
-class _ClassCodec(NamedTuple):
-    """The encoders and decoders for the fields of one dataclass."""
+class _Writer(NamedTuple):
+    """The encoders for the fields of one dataclass."""
 
-    writers: tuple[tuple[str, Encoder, bool], ...]
-    """The name and encoder of each field, and whether the field distinguishes empty from unset."""
-    scalars: tuple[str, ...]
-    """The fields that need no conversion."""
-    read_scalars: Callable[[Any], tuple[Any, ...]]
-    """Reads all scalar fields in one call, which is much faster than reading each."""
-    others: tuple[tuple[str, Decoder], ...]
+    values_of: Callable[[Any], tuple[Any, ...]]
+    writers: tuple[tuple[str, Encoder], ...]
+    optional: tuple[int, ...]
+    """The positions of the fields that distinguish empty from unset."""
 
 
-def _class_codec(kind: type) -> _ClassCodec:
-    """Returns the codecs for `kind`, which are built once per class."""
-    codec = _class_codecs.get(kind)
-    if codec is None:
-        codec = _class_codecs[kind] = _build_class_codec(kind)
-    return codec
-
-
-_class_codecs: dict[type, _ClassCodec] = {}
-
-
-def _build_class_codec(kind: Any) -> _ClassCodec:
-    hints = get_type_hints(kind, include_extras=True)
-    codecs = {f.name: _codec(hints[f.name]) for f in fields(kind)}
-    scalars = tuple(name for name, codec in codecs.items() if codec is _SCALAR)
-    return _ClassCodec(
-        writers=tuple((n, write, _is_optional(hints[n])) for n, (write, _) in codecs.items()),
-        scalars=scalars,
-        read_scalars=tuple_getter(scalars),
-        others=tuple(
-            (f.name, _with_default(codecs[f.name][1], f.default))
-            for f in fields(kind)
-            if f.name not in scalars
-        ),
+@cache
+def _writer(kind: type) -> _Writer:
+    known = _field_codecs(kind)
+    return _Writer(
+        values_of=tuple_getter(tuple(each.name for each in known)),
+        writers=tuple((each.name, each.write) for each in known),
+        optional=tuple(at for at, each in enumerate(known) if each.is_optional),
     )
 
 
-def _with_default(read: Decoder, default: object) -> Decoder:
-    """Wraps `read` so that an enum field that an older version did not write gets its default."""
-    if not isinstance(default, Enum):
-        return read
-    return lambda message, name: read(message, name) if getattr(message, name) else default
+@cache
+def _reader(kind: type, message_kind: Any) -> Decoder:
+    """Returns the decoder of a message. It visits only the fields that are set, which are few."""
+    empty, build = message_kind(), records.builder(kind)
+    blank: list[object] = []
+    when_set: dict[int, tuple[int, Decoder | None]] = {}
+    always: list[tuple[int, str, Decoder]] = []
+    for at, (name, _, read, is_optional) in enumerate(_field_codecs(kind)):
+        try:
+            blank.append(None if is_optional else read(getattr(empty, name)))
+        except (KeyError, InvalidInput):  # The field is required.
+            blank.append(_REQUIRED)
+        if blank[at] is _REQUIRED or isinstance(blank[at], dict):  # A dict must not be shared.
+            always.append((at, name, read))
+        else:
+            number = empty.DESCRIPTOR.fields_by_name[name].number
+            when_set[number] = at, None if read is _same else read
+
+    def read_message(message: Any) -> Any:
+        values = blank.copy()
+        for descriptor, value in message.ListFields():
+            if found := when_set.get(descriptor.number):
+                at, read = found
+                values[at] = value if read is None else read(value)
+        for at, name, read in always:
+            values[at] = read(getattr(message, name))
+        return build(values)
+
+    return read_message
+
+
+class _FieldCodec(NamedTuple):
+    name: str
+    write: Encoder
+    read: Decoder
+    is_optional: bool
+
+
+@cache
+def _field_codecs(kind: Any) -> tuple[_FieldCodec, ...]:
+    hints, found = get_type_hints(kind, include_extras=True), []
+    for each in fields(kind):
+        hint = hints[each.name]
+        found.append(
+            _FieldCodec(each.name, *_with_default(*_codec(hint), each.default), _is_optional(hint))
+        )
+    return tuple(found)
+
+
+def _with_default(write: Encoder, read: Decoder, default: object) -> tuple[Encoder, Decoder]:
+    """Returns the codec of a field that has this default."""
+    if isinstance(default, Enum):  # An older version may not have written the field.
+        return write, lambda number: read(number) if number else default
+    if not is_dataclass(default):
+        return write, read
+    # Most nested records are the default. Sharing it also makes comparing and copying them fast.
+    usual = to_message(default)
+    data = usual.SerializeToString()
+
+    def write_unless_default(message: Any, value: Any, name: str) -> None:
+        if value is not default:
+            write(message, value, name)
+        elif data:
+            getattr(message, name).MergeFromString(data)
+
+    return write_unless_default, lambda inner: default if inner == usual else read(inner)
 
 
 def _is_optional(hint: Any) -> bool:
@@ -184,15 +229,18 @@ def _is_optional(hint: Any) -> bool:
 def _codec(hint: Any) -> tuple[Encoder, Decoder]:
     if _is_optional(hint):
         (inner,) = (arg for arg in get_args(_unwrap(hint)) if arg is not type(None))
-        return _optional(_codec(inner), _is_message(_unwrap(inner)))
+        write, read = _codec(inner)
+        return _present(write) if _is_message(_unwrap(inner)) else write, read
     hint = _unwrap(hint)
     if get_origin(hint) is tuple:
         return _repeated(_unwrap(get_args(hint)[0]))
     if get_origin(hint) is Mapping:
         item = get_args(hint)[1]
         return _MAP_OF_OPTIONAL_TEXT if _is_optional(item) else _map(_unwrap(item))
-    if is_dataclass(hint):
-        return _nested_or_shared(hint)
+    if _is_message(hint):
+        if hint.__name__ == "TaskTemplate":
+            return _TEMPLATES.write, partial(_TEMPLATES.read, hint)
+        return _write_nested, partial(from_message, kind=hint)
     if hint is datetime:
         return _TIME
     if hint is timedelta:
@@ -215,43 +263,35 @@ def _is_message(hint: Any) -> bool:
     return isinstance(hint, type) and is_dataclass(hint)
 
 
-def _optional(codec: tuple[Encoder, Decoder], is_message: bool) -> tuple[Encoder, Decoder]:
-    write, read = codec
-
+def _present(write: Encoder) -> Encoder:
     def write_present(message: Any, value: Any, name: str) -> None:
-        if is_message:
-            getattr(message, name).SetInParent()
+        getattr(message, name).SetInParent()
         write(message, value, name)
 
-    return (
-        write_present,
-        lambda message, name: read(message, name) if message.HasField(name) else None,
-    )
+    return write_present
 
 
 def _repeated(item: Any) -> tuple[Encoder, Decoder]:
     if _is_message(item):
 
         def write_messages(message: Any, value: Any, name: str) -> None:
-            getattr(message, name).extend(to_message(element) for element in value)
+            add = getattr(message, name).add
+            for element in value:
+                _fill(add(), element)
 
-        return write_messages, lambda message, name: tuple(
-            from_message(element, item) for element in getattr(message, name)
-        )
+        return write_messages, lambda field: tuple([from_message(each, item) for each in field])
     if isinstance(item, type) and issubclass(item, Enum):
         numbers, members = _enum_tables(item)
 
         def write_enums(message: Any, value: Any, name: str) -> None:
             getattr(message, name).extend(numbers[element] for element in value)
 
-        return write_enums, lambda message, name: tuple(
-            members[number] for number in getattr(message, name)
-        )
+        return write_enums, lambda field: tuple(members[number] for number in field)
 
     def write_scalars(message: Any, value: Any, name: str) -> None:
         getattr(message, name).extend(value)
 
-    return write_scalars, lambda message, name: tuple(getattr(message, name))
+    return write_scalars, tuple
 
 
 def _map(item: Any) -> tuple[Encoder, Decoder]:
@@ -262,14 +302,12 @@ def _map(item: Any) -> tuple[Encoder, Decoder]:
             for key, element in value.items():
                 _fill(field[key], element)
 
-        return write_messages, lambda message, name: {
-            key: from_message(element, item) for key, element in getattr(message, name).items()
-        }
+        return write_messages, lambda field: {key: from_message(field[key], item) for key in field}
 
     def write_scalars(message: Any, value: Any, name: str) -> None:
         getattr(message, name).update(value)
 
-    return write_scalars, lambda message, name: dict(getattr(message, name))
+    return write_scalars, lambda field: {key: field[key] for key in field}
 
 
 def _write_optional_texts(message: Any, value: Mapping[str, str | None], name: str) -> None:
@@ -280,15 +318,12 @@ def _write_optional_texts(message: Any, value: Mapping[str, str | None], name: s
             field[key].value = text
 
 
-def _optional_texts(message: Any, name: str) -> dict[str, str | None]:
-    items = getattr(message, name).items()
-    return {key: item.value if item.HasField("value") else None for key, item in items}
+def _optional_texts(field: Any) -> dict[str, str | None]:
+    return {key: item.value if item.HasField("value") else None for key, item in field.items()}
 
 
-def _nested_or_shared(kind: Any) -> tuple[Encoder, Decoder]:
-    if kind.__name__ != "TaskTemplate":
-        return _nested(kind)
-    return _TEMPLATES.write, partial(_TEMPLATES.read, kind)
+def _write_nested(message: Any, value: Any, name: str) -> None:
+    _fill(getattr(message, name), value)
 
 
 class _TemplateCodec:
@@ -315,8 +350,7 @@ class _TemplateCodec:
             self._by_id[id(value)] = known
         getattr(message, name).MergeFromString(known[1])
 
-    def read(self, kind: type, message: Any, name: str) -> object:
-        inner = getattr(message, name)
+    def read(self, kind: type, inner: Any) -> object:
         data = inner.SerializeToString(deterministic=True)
         value = self._by_data.get(data)
         if value is None:
@@ -333,23 +367,6 @@ class _TemplateCodec:
 
 
 _TEMPLATES = _TemplateCodec()
-
-
-def _nested(kind: Any) -> tuple[Encoder, Decoder]:
-    empty: list[Any] = []
-    """Caches the value that represents an absent message."""
-
-    def write(message: Any, value: Any, name: str) -> None:
-        _fill(getattr(message, name), value)
-
-    def read(message: Any, name: str) -> Any:
-        if message.HasField(name):
-            return from_message(getattr(message, name), kind)
-        if not empty:
-            empty.append(from_message(getattr(message, name), kind))
-        return empty[0]
-
-    return write, read
 
 
 @cache
@@ -371,7 +388,11 @@ def _enum(kind: type[Enum]) -> tuple[Encoder, Decoder]:
     def write(message: Any, value: Any, name: str) -> None:
         setattr(message, name, numbers[value])
 
-    return write, lambda message, name: members[getattr(message, name)]
+    return write, members.__getitem__
+
+
+def _same(value: Any) -> Any:
+    return value
 
 
 def _set(message: Any, value: Any, name: str) -> None:
@@ -382,8 +403,8 @@ def _set_time(message: Any, value: datetime, name: str) -> None:
     _set_parts(getattr(message, name), value - _EPOCH)
 
 
-def _time(message: Any, name: str) -> datetime:
-    return _EPOCH + _duration(message, name)
+def _time(parts: Any) -> datetime:
+    return _EPOCH + _duration(parts)
 
 
 def _set_duration(message: Any, value: timedelta, name: str) -> None:
@@ -393,9 +414,8 @@ def _set_duration(message: Any, value: timedelta, name: str) -> None:
         _set_parts(getattr(message, name), value)
 
 
-def _duration(message: Any, name: str) -> timedelta:
-    parts = getattr(message, name)
-    return timedelta(seconds=parts.seconds, microseconds=int(parts.nanos / 1000))
+def _duration(parts: Any) -> timedelta:
+    return timedelta(0, parts.seconds, int(parts.nanos / 1000))
 
 
 def _set_parts(parts: Any, value: timedelta) -> None:
@@ -404,8 +424,9 @@ def _set_parts(parts: Any, value: timedelta) -> None:
     parts.nanos = value.microseconds * 1000
 
 
+_REQUIRED = object()
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-_SCALAR: tuple[Encoder, Decoder] = (_set, lambda message, name: getattr(message, name))
+_SCALAR: tuple[Encoder, Decoder] = (_set, _same)
 _TIME: tuple[Encoder, Decoder] = (_set_time, _time)
 _MAP_OF_OPTIONAL_TEXT: tuple[Encoder, Decoder] = (_write_optional_texts, _optional_texts)
 _DURATION: tuple[Encoder, Decoder] = (_set_duration, _duration)

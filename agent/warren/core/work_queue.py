@@ -20,7 +20,7 @@ predicted commands are never committed, the next comparison queues their service
 """
 
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from operator import attrgetter
 
@@ -31,6 +31,7 @@ from warren.core.placement import eligibility, loads, rankings
 from warren.core.rollouts.prepull import PrepullStatus
 from warren.core.volumes import image_volumes
 from warren.model.nodes import Node
+from warren.model.records import replace
 from warren.model.services import Service, SlotOrder
 from warren.model.tasks import Task
 from warren.state import maps, task_index

@@ -7,7 +7,7 @@ root can open), or by the manager that forwarded its call. The certificate conta
 import hashlib
 import re
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
 from typing import Any
@@ -23,6 +23,7 @@ from warren.model.errors import PermissionDenied, Unauthenticated, Unavailable
 from warren.model.links import PeeringRole
 from warren.model.nodes import NodeRole
 from warren.model.peerings import Peering
+from warren.model.records import replace
 from warren.pki import certificates
 from warren.state.cluster import ClusterState
 

@@ -9,7 +9,7 @@ or a duplicate port, run on the server in `core/plans/services.py`.
 import re
 import types
 from collections.abc import Callable, Container, Iterable, Mapping
-from dataclasses import MISSING, Field, fields, is_dataclass, replace
+from dataclasses import MISSING, Field, fields, is_dataclass
 from datetime import datetime, timedelta
 from difflib import get_close_matches
 from enum import Enum
@@ -38,6 +38,7 @@ from warren.model.errors import InvalidInput
 from warren.model.field_docs import FieldDoc, bare_type, is_switch
 from warren.model.imports import ImportSpec
 from warren.model.nodes import NodeSpec
+from warren.model.records import fields_of, replace
 from warren.model.routes import NamedRoute
 from warren.model.secrets import ConfigSpec, SecretSpec
 from warren.model.services import HIDDEN, Bytes, Port, Secret, ServiceSpec
@@ -276,15 +277,16 @@ def _write_fields(value: Any, form: Form, only: Container[str] | None = None) ->
     if form.share_defaults:
         return _write_changed_fields(value)
     written = {}
-    plan = _plan(type(value))
-    for name, entry in plan.items():
-        if only is not None and entry.field not in only:
-            continue
+    kind: type = type(value)
+    entries: Iterable[tuple[str, _FieldCodec]] = _plan(kind).items()
+    if only is not None:
+        entries = compress(entries, map(only.__contains__, fields_of(value)))
+    for name, entry in entries:
         current = getattr(value, entry.field)
         if form.omit_defaults and not entry.required and current == entry.default:
             continue
         written[name] = entry.write(current, form)
-    return port_forms.contract(written) if type(value) is Port else written
+    return port_forms.contract(written) if kind is Port else written
 
 
 def _write_changed_fields(value: Any) -> dict[str, Any]:

@@ -6,14 +6,14 @@ A record is a frozen dataclass with slots, such as a model object, a command or 
 first use. A command imports hundreds of records and uses few, and generating the methods of all
 would be a third of its time.
 
-`replace` is twice as fast as `dataclasses.replace`. It copies slots without calling `__init__`, so
-do not use it on a dataclass with `__post_init__`. Slots that are not fields, such as the state's
-cache, are copied too.
+`builder` and `replace` are several times as fast as `__init__` and `dataclasses.replace`, which set
+each field through `object.__setattr__`. They fill the slots of an object that is not frozen yet.
+`replace` also copies the slots that are not fields, such as the state's cache.
 """
 
 import copy
 import dataclasses
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import cache
 from itertools import compress
 from operator import attrgetter, ne
@@ -36,10 +36,10 @@ def changed_fields(before: R, after: R) -> tuple[str, ...]:
 
 
 def replace_if_changed(record: R, /, **changes: Any) -> R:
-    """Works like `dataclasses.replace`, but returns the record itself if it has these values."""
+    """Works like `replace`, but returns the record itself if it has these values."""
     if all(getattr(record, name) == value for name, value in changes.items()):
         return record
-    return dataclasses.replace(record, **changes)  # type: ignore[type-var]
+    return replace(record, **changes)  # type: ignore[type-var]
 
 
 def tuple_getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
@@ -47,6 +47,38 @@ def tuple_getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
     if len(names) > 1:
         return attrgetter(*names)
     return lambda value: tuple(getattr(value, name) for name in names)
+
+
+@cache
+def builder(kind: type) -> Callable[[Iterable[Any]], Any]:
+    """Returns a function that makes a record from the values of all its fields, in their order."""
+    targets = "".join(f"new.{name}, " for name in _fields(kind))
+    return _compile(kind, "values", ["new = thawed.__new__(thawed)", f"({targets}) = values"])
+
+
+@cache
+def _copier(kind: type[R]) -> Callable[[R, Mapping[str, Any]], R]:
+    assert not kind.__dictoffset__, "a record keeps all its values in slots"
+    slots = (name for each in kind.__mro__ for name in vars(each).get("__slots__", ()))
+    lines = (
+        "new = object.__new__(thawed)",
+        *(f"new.{name} = old.{name}" for name in slots),
+        "for name in changes: setattr(new, name, changes[name])",
+    )
+    return _compile(kind, "old, changes", lines)
+
+
+def _compile(kind: type[R], parameters: str, lines: Iterable[str]) -> Callable[..., R]:
+    """Returns a function that runs `lines` and then freezes their object `new` as a `kind`."""
+    plain = {"__setattr__": object.__setattr__, "__delattr__": object.__delattr__}
+    names: dict[str, Any] = {
+        "kind": kind,
+        "thawed": type(kind.__name__, (kind,), {"__slots__": (), **plain}),
+    }
+    finish = ["new.__post_init__()"] if hasattr(kind, "__post_init__") else []
+    body = "\n ".join((*lines, "new.__class__ = kind", *finish, "return new"))
+    exec(f"def make({parameters}):\n {body}", names)
+    return names["make"]  # type: ignore[no-any-return]
 
 
 @cache
@@ -132,18 +164,4 @@ else:
         """Returns a copy with some fields changed, or raises AttributeError for an unknown
         field.
         """
-        kind = type(record)
-        setters, values = _slots(kind)
-        result = object.__new__(kind)
-        for put, value in zip(setters, values(record), strict=True):
-            put(result, value)
-        for name, value in changes.items():
-            getattr(kind, name).__set__(result, value)
-        return result
-
-    @cache
-    def _slots(kind: type) -> tuple[tuple[Callable[..., None], ...], Callable[[Any], tuple]]:
-        """Returns the setters of a class's slots, and a getter that reads all of them at once."""
-        names = [name for each in kind.__mro__ for name in getattr(each, "__slots__", ())]
-        assert len(names) > 1, "attrgetter returns no tuple for a single name"
-        return tuple(getattr(kind, name).__set__ for name in names), attrgetter(*names)
+        return _copier(type(record))(record, changes)

@@ -15,12 +15,14 @@ which is slow. Each command adds its own rows when it is defined.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import MISSING, Field, fields, is_dataclass
 from datetime import datetime, timedelta
 from enum import Enum
 from functools import cache
-from typing import Any
+from itertools import compress, count
+from operator import is_not
+from typing import Any, NamedTuple
 
 from warren.model.accesses import Access, AccessRole
 from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec
@@ -43,6 +45,7 @@ from warren.model.peerings import Peering
 from warren.model.provenance import ObjectKind, Provenance
 from warren.model.pushed_images import PushedImage
 from warren.model.rankings import Ranking, RankingSpec
+from warren.model.records import tuple_getter
 from warren.model.resources import ResourceReservations
 from warren.model.rollouts import Pin, Rollout, UpdatePolicy
 from warren.model.routes import NamedRoute, Route, RouteProtocol, RouteTls, StoredRoute
@@ -318,7 +321,7 @@ def first_newer(value: object, version: int, path: str = "") -> str | None:
     if SINCE.get(kind, 1) > version:
         return path
     if is_dataclass(value):
-        for name, since, default in _fields_of(kind)[1]:
+        for name, since, default in _fields_of(kind).added.values():
             if since > version and getattr(value, name) != default:
                 return path_of(path, name)
     found = (first_newer(part, version, inner) for inner, part in _parts(value, path))
@@ -370,20 +373,43 @@ def _record_version(value: object, templates: dict[int, int]) -> int:
     newest = SINCE.get(kind, 1)
     if isinstance(value, Placement):
         newest = max((_constraint_version(text) for text in value.constraints), default=1)
-    names, added = _fields_of(kind)
-    for name, since, default in added:
-        if since > newest and getattr(value, name) != default:
-            newest = since
-    return max(newest, _newest_of([getattr(value, name) for name in names], templates))
+    values_of, usual, added = _fields_of(kind)
+    values = values_of(value)
+    # Most fields hold the default object itself, and this skips them without a loop in Python.
+    for at in compress(count(), map(is_not, values, usual)):
+        each = values[at]
+        if at in added and added[at].since > newest and each != added[at].default:
+            newest = added[at].since
+        if type(each) not in _PLAIN_TYPES:
+            newest = max(newest, _required_version(each, templates))
+    return newest
+
+
+class _AddedField(NamedTuple):
+    name: str
+    since: int
+    default: object
+
+
+class _Fields(NamedTuple):
+    values_of: Callable[[Any], tuple[object, ...]]
+    usual: tuple[object, ...]
+    """For each field, its default if all versions support that, and otherwise `MISSING`."""
+    added: Mapping[int, _AddedField]
+    """The fields that are newer than their class, by position."""
 
 
 @cache
-def _fields_of(kind: Any) -> tuple[tuple[str, ...], tuple[tuple[str, int, object], ...]]:
-    """Returns a class's field names, and the name, version and default of each added field."""
-    added = (each for each in fields(kind) if (kind, each.name) in FIELDS_SINCE)
-    return (
-        tuple(each.name for each in fields(kind)),
-        tuple((each.name, FIELDS_SINCE[kind, each.name], _default(each)) for each in added),
+def _fields_of(kind: Any) -> _Fields:
+    known = fields(kind)
+    return _Fields(
+        values_of=tuple_getter(tuple(each.name for each in known)),
+        usual=tuple(each.default if version_of(each.default) == 1 else MISSING for each in known),
+        added={
+            at: _AddedField(each.name, FIELDS_SINCE[kind, each.name], _default(each))
+            for at, each in enumerate(known)
+            if (kind, each.name) in FIELDS_SINCE
+        },
     )
 
 

@@ -1,5 +1,6 @@
 """Tests that every field of every model dataclass survives a round trip through protobuf."""
 
+import copy
 import dataclasses
 import functools
 import inspect
@@ -290,3 +291,20 @@ def test_clients_that_know_no_jobs_can_read_one() -> None:
 
     assert message.mode == warren_pb2.SERVICE_MODE_UNSPECIFIED
     assert convert.from_message(message, ServiceSpec) == job
+
+
+def test_decoded_records_share_their_default_records_but_no_mapping() -> None:
+    message = convert.to_message(ServiceSpec(name="web", image="web:1"))
+
+    one, other = (convert.from_message(message, ServiceSpec) for _ in range(2))
+
+    assert one.restart is other.restart
+    assert one.labels is not other.labels
+
+
+def test_a_default_record_has_the_same_bytes_as_an_equal_one() -> None:
+    spec = ServiceSpec(name="web", image="web:1")
+
+    messages = (convert.to_message(each) for each in (spec, copy.deepcopy(spec)))
+
+    assert len({each.SerializeToString(deterministic=True) for each in messages}) == 1

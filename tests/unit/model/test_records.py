@@ -70,3 +70,17 @@ def test_a_record_that_has_the_values_is_not_copied() -> None:
 
 def test_a_changed_record_is_initialized_again() -> None:
     assert records.replace_if_changed(a_spec(), mode=ServiceMode.JOB).job == JobPolicy()
+
+
+def test_a_built_record_is_frozen_and_equals_a_constructed_one() -> None:
+    task = a_task(1, "w1")
+
+    built = records.builder(type(task))(getattr(task, name) for name in records.fields_of(task))
+
+    assert (type(built), built) == (type(task), task)
+    with pytest.raises(dataclasses.FrozenInstanceError):
+        built.version = 8  # type: ignore[misc]
+
+
+def test_a_copy_is_normalized_as_a_new_record_is() -> None:
+    assert records.replace(a_spec(), job=JobPolicy()).mode is ServiceMode.JOB

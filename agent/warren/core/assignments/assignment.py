@@ -7,7 +7,7 @@ and `assignment_deltas.py` turns the difference into a delta.
 """
 
 from collections.abc import Generator, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from itertools import chain
 
 from warren.core.assignments import border_tables, edge_tables, imported_traffic
@@ -32,6 +32,7 @@ from warren.model.jobs import OneOff
 from warren.model.links import BorderTable
 from warren.model.nodes import Node, NodeState
 from warren.model.pushed_images import ImageSource
+from warren.model.records import replace
 from warren.model.services import NetworkMode, Service
 from warren.model.tasks import DesiredState, Health, Task, TaskState
 from warren.model.volumes import Volume

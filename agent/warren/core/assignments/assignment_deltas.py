@@ -9,7 +9,6 @@ endpoints changes, and a full assignment when a setting changes.
 """
 
 from collections.abc import Iterable, Mapping
-from dataclasses import replace
 from typing import TypeVar
 
 from warren.core.assignments.assignment import Assignments, may_mount
@@ -22,6 +21,7 @@ from warren.model.assignments import (
 )
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.errors import InvalidInput
+from warren.model.records import replace
 from warren.model.volumes import Volume
 from warren.state import maps
 

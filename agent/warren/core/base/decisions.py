@@ -7,9 +7,11 @@ handover: the new leader computes the same result from the same data.
 from collections.abc import Generator, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from operator import attrgetter
 from typing import TypeVar
 
 from warren.core.base.image_pulls import ImagePull
+from warren.model.records import fields_of
 from warren.state.commands import Command
 
 T = TypeVar("T")
@@ -34,6 +36,9 @@ class Decision:
     reserves: bool = field(default=False, compare=False)
     """True if the commands reserve room, which the next controller must not count on."""
 
+
+_EMPTY = Decision()
+_values = attrgetter(*fields_of(_EMPTY))
 
 Pauses = Generator[None, None, None]
 """A computation that yields wherever its caller may pause it to do other work."""
@@ -75,7 +80,9 @@ def _subject(command: Command) -> object:
 
 def merge_decisions(decisions: Iterable[Decision]) -> Decision:
     """Merges several decisions into one."""
-    decisions = tuple(decisions)
+    decisions = [each for each in decisions if any(_values(each))]  # Most are empty.
+    if len(decisions) <= 1:
+        return decisions[0] if decisions else _EMPTY
     return Decision(
         commands=tuple(command for each in decisions for command in each.commands),
         wake_at=earliest(each.wake_at for each in decisions),

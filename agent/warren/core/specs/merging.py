@@ -5,11 +5,12 @@ specific to services. Values are serialized as in a manifest, so users recognize
 """
 
 from collections.abc import Iterable, Iterator
-from dataclasses import MISSING, dataclass, replace
+from dataclasses import MISSING, dataclass
 from typing import Any, Generic, TypeVar
 
 from warren.model import manifest, records
 from warren.model.errors import InvalidInput
+from warren.model.records import replace
 from warren.model.views import Change
 
 S = TypeVar("S")

@@ -10,7 +10,7 @@ import logging
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import aclosing, suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
 from hashlib import sha256
@@ -32,6 +32,7 @@ from warren.manager.rpc.call_results import CallResults
 from warren.manager.rpc.forwarding import Forwarder
 from warren.manager.rpc.open_calls import OpenCalls
 from warren.model.errors import LeaderMoved, OutcomeUnknown, Unavailable, WarrenError
+from warren.model.records import replace
 from warren.model.views import ClusterView
 from warren.state.cluster import ClusterState
 from warren.state.versions import COMMANDS_VERSION
