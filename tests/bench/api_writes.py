@@ -24,6 +24,8 @@ from tests.bench.processes import Process
 from tests.contract.support.manager_processes import Host, hosts
 
 IMAGE = "registry.example/web:1"
+WARM_UP = 20
+"""The number of writes before the measured ones."""
 
 
 def main() -> None:
@@ -43,11 +45,11 @@ def main() -> None:
             before = _cpu(h)
             p50, p99 = latency_ms(connection, options.writes)
             print(f"one write, via {name}: p50 {p50:.2f} ms, p99 {p99:.2f} ms")
-            _print_cpu(h, before, options.writes)
+            _print_cpu(h, leader, before, options.writes + WARM_UP)
             before = _cpu(h)
             rate = throughput(connection, options.clients, options.each)
             print(f"{options.clients} in flight, via {name}: {rate:.0f} writes/s")
-            _print_cpu(h, before, options.clients * options.each)
+            _print_cpu(h, leader, before, options.clients * (options.each + 1))
             if first is leader:
                 figures.offer("one write through the API, p50, p99", p50, p99)
                 figures.offer("64 writes in flight through the API", rate)
@@ -68,7 +70,7 @@ def operator_connection(leader: Host, order: list[Host]) -> Connection:
 def latency_ms(connection: Connection, count: int) -> tuple[float, float]:
     """Returns the median and the 99th percentile of sequential writes."""
     with Client(connection) as client:
-        for number in range(20):
+        for number in range(WARM_UP):
             write(client, "register", -number - 1)
         times = []
         for number in range(count):
@@ -109,14 +111,15 @@ def _cpu(made: list[Host]) -> dict[str, float]:
     used = {"client": own.user + own.system}
     for host in made:
         assert host.process is not None
-        used[host.name] = Process(pid=host.process.pid).seconds
+        used[host.name] = Process(pid=host.process.pid).seconds_with_children
     return used
 
 
-def _print_cpu(made: list[Host], before: dict[str, float], writes: int) -> None:
+def _print_cpu(made: list[Host], leader: Host, before: dict[str, float], writes: int) -> None:
     after = _cpu(made)
-    spent = ((name, (after[name] - before[name]) / writes * 1e6) for name in after)
-    print("  CPU time per write: " + ", ".join(f"{n} {us:.0f} us" for n, us in spent))
+    spent = {name: (after[name] - before[name]) / writes * 1000 for name in after}
+    print(f"  leader's CPU time per write: {spent.pop(leader.name):.2f} ms", end="; ")
+    print(", ".join(f"{name} {ms:.2f} ms" for name, ms in spent.items()))
 
 
 if __name__ == "__main__":

@@ -88,11 +88,12 @@ class AuditFile:
         self._cached_file = None
 
     def _append(self, line: AuditLine) -> None:
-        path = self._path(line.number)
-        is_new = not path.exists()
-        if is_new:  # Someone may also have removed the whole directory.
+        path, flags = self._path(line.number), os.O_WRONLY | os.O_APPEND | os.O_CLOEXEC
+        try:
+            handle, is_new = os.open(path, flags), False
+        except FileNotFoundError:  # Someone may also have removed the whole directory.
             self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        handle = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o600)
+            handle, is_new = os.open(path, flags | os.O_CREAT, 0o600), True
         try:
             size = os.fstat(handle).st_size
             data = f"{line.line}\n".encode()

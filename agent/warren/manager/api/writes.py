@@ -355,9 +355,12 @@ async def _execute(write: _Write[A], intent: WriteIntent[A], command: Command) -
         command = replace(command, **conditions)
     elif conditions:
         command = transaction(context, caller, (command,), **conditions)
-    applied, _ = await asyncio.gather(
-        _commit(context, caller, command, write.attempt), intent.during_commit()
-    )
+    meanwhile = asyncio.ensure_future(intent.during_commit())
+    try:
+        applied = await _commit(context, caller, command, write.attempt)
+        await meanwhile
+    finally:
+        meanwhile.cancel()
     if intent.summary:
         logger.info("%s by %s", intent.summary, caller.name)
     context.admission_counts.warnings.update({f.policy for f in write.findings if not f.denies})

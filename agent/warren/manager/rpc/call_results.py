@@ -18,6 +18,8 @@ change of a user who gave up could overwrite that user's next change.
 """
 RESULT_LIFETIME = 120.0
 """The seconds for which a result is stored. This is twice the longest client timeout."""
+_EXPIRY_DELAY = 1.0
+"""The seconds by which a result may outlive that, so that results expire in batches."""
 RESULTS_MAX = 1000
 BYTES_MAX = 16 * 2**20
 
@@ -34,7 +36,9 @@ class CallResults:
 
     def __init__(self) -> None:
         self._running: dict[Hashable, _Execution] = {}
-        self._results: dict[Hashable, tuple[bytes, asyncio.TimerHandle]] = {}
+        self._results: dict[Hashable, tuple[bytes, float]] = {}
+        """The results with the times at which they expire, oldest first."""
+        self._expiry: asyncio.TimerHandle | None = None
         self._bytes = 0
 
     async def once(self, key: Hashable, work: Callable[[], Coroutine[Any, Any, bytes]]) -> bytes:
@@ -82,16 +86,24 @@ class CallResults:
                 self._store(key, task.result())
 
     def _store(self, key: Hashable, result: bytes) -> None:
-        expiry = asyncio.get_running_loop().call_later(RESULT_LIFETIME, self._drop, key)
-        self._results[key] = result, expiry
+        self._results[key] = result, asyncio.get_running_loop().time() + RESULT_LIFETIME
         self._bytes += len(result)
         while len(self._results) > RESULTS_MAX or self._bytes > BYTES_MAX:
             self._drop(next(iter(self._results)))
+        if self._expiry is None:
+            self._expire()
+
+    def _expire(self) -> None:
+        """Drops the expired results. One timer serves all, because many make every timer slower."""
+        loop, self._expiry = asyncio.get_running_loop(), None
+        for key, (_, expires_at) in tuple(self._results.items()):
+            if expires_at > loop.time():
+                self._expiry = loop.call_at(expires_at + _EXPIRY_DELAY, self._expire)
+                return
+            self._drop(key)
 
     def _drop(self, key: Hashable) -> None:
-        result, expiry = self._results.pop(key)
-        expiry.cancel()
-        self._bytes -= len(result)
+        self._bytes -= len(self._results.pop(key)[0])
 
 
 def _has_succeeded(task: asyncio.Task[bytes]) -> bool:

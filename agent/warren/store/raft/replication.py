@@ -197,7 +197,10 @@ def commit_notify_due_at(raft: RaftState, now: float) -> float:
     times = (
         _commit_notify_at(raft, known)
         for peer, known in raft.role.progress.items()
-        if peer in raft.connected and not known.sending and not is_paused(raft, known, now)
+        if known.sent_commit < raft.commit
+        and peer in raft.connected
+        and not known.sending
+        and not is_paused(raft, known, now)
     )
     return min(times, default=math.inf)
 
