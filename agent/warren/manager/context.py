@@ -32,7 +32,7 @@ from warren.store import encryption
 from warren.store.locking import Keyring
 from warren.store.movable import MovableLog
 from warren.store.store import Store
-from warren.store.watch import Watch
+from warren.store.watch import Watch, wait_until
 
 TASK_ID_DIGITS = 5
 ISOLATED_AFTER = timedelta(seconds=0.1)
@@ -132,18 +132,15 @@ class ManagerContext:
 
     async def wait_leader(self) -> None:
         """Waits until this manager leads or can reach the leader. The caller sets a timeout."""
-        while not self.has_leader():
-            await self.store.changes.wait_newer(self.store.changes.count)
+        await wait_until(self.has_leader, self.store.changes)
 
     async def wait_isolated(self) -> None:
         """Waits until this manager has had no quorum for `ISOLATED_AFTER`."""
         while True:
-            while self.has_quorum():
-                await self.store.changes.wait_newer(self.store.changes.count)
+            await wait_until(lambda: not self.has_quorum(), self.store.changes)
             try:
                 async with asyncio.timeout(ISOLATED_AFTER.total_seconds()):
-                    while not self.has_quorum():
-                        await self.store.changes.wait_newer(self.store.changes.count)
+                    await wait_until(self.has_quorum, self.store.changes)
             except TimeoutError:
                 return
 
@@ -167,8 +164,10 @@ class ManagerContext:
 
     async def wait_other_leader(self, previous: ManagerAddress) -> None:
         """Waits for a leader other than the given one. The caller sets a timeout."""
-        while not self.has_leader() or self.store.status.leader == previous.raft:
-            await self.store.changes.wait_newer(self.store.changes.count)
+        store = self.store
+        await wait_until(
+            lambda: store.status.leader != previous.raft and self.has_leader(), store.changes
+        )
 
     def has_leader(self) -> bool:
         """Returns whether this manager is the leader or can reach it."""

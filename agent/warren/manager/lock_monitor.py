@@ -7,6 +7,7 @@ that.
 
 import logging
 from datetime import timedelta
+from functools import partial
 
 from warren.core.cluster import autolock
 from warren.manager.api.members import QueryMember, members_of
@@ -14,6 +15,7 @@ from warren.manager.context import ManagerContext
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
 from warren.retrying import RetryBackoff
+from warren.store.watch import wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -33,7 +35,6 @@ class LockMonitor:
         """Runs until canceled."""
         store, was_locked, retrying = self._context.store, False, RetryBackoff(BACKOFF)
         while True:
-            count = store.changes.count
             is_locked = self._is_locked()
             if is_locked and not was_locked:
                 logger.warning(
@@ -44,7 +45,7 @@ class LockMonitor:
             was_locked = is_locked
             if not (is_locked and self._context.is_leader()):
                 retrying.succeeded()
-                await store.changes.wait_newer(count)
+                await wait_until(partial(self._needs_attention, was_locked), store.changes)
             elif not await self.transfer_leadership():
                 await retrying.wait()
 
@@ -61,6 +62,9 @@ class LockMonitor:
             return False
         logger.info("locked: transferred leadership to unlocked manager %s", to)
         return True
+
+    def _needs_attention(self, was_locked: bool) -> bool:
+        return self._is_locked() != was_locked or (was_locked and self._context.is_leader())
 
     def _is_locked(self) -> bool:
         return self._context.keyring.is_locked(self._context.store.state.secret_keys)

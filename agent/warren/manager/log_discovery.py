@@ -15,6 +15,7 @@ from warren.model.backoff import Backoff
 from warren.model.errors import Unsupported, WarrenError
 from warren.retrying import RetryBackoff
 from warren.store.locations import LogLocation
+from warren.store.watch import wait_until
 
 BACKOFF = Backoff(first=timedelta(seconds=0.3), longest=timedelta(seconds=5))
 QUERY_TIMEOUT = 1.0
@@ -32,9 +33,9 @@ async def follow_moves(context: ManagerContext, call_manager: CallManager) -> No
         for location in found.values():
             log.adopt(location)
         is_confirmed = context.is_leader() or context.leader_id() in found
-        while is_confirmed and context.has_leader():
+        if is_confirmed and context.has_leader():
             retrying.succeeded()
-            await changes.wait_newer(changes.count)
+            await wait_until(lambda: not context.has_leader(), changes)
         await retrying.wait()
 
 

@@ -7,8 +7,7 @@ the leader can count on it immediately.
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
 
@@ -24,6 +23,7 @@ from warren.model.backoff import Backoff
 from warren.model.errors import PermissionDenied, WarrenError
 from warren.model.nodes import Node, NodeRole
 from warren.retrying import RetryBackoff
+from warren.store.watch import wait_replaced, wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -71,16 +71,14 @@ def _is_worker(context: ManagerContext) -> bool:
 async def refresh_managers(context: ManagerContext) -> None:
     """Keeps the managers' addresses in node.json up to date until canceled."""
     written: tuple[ManagerAddress, ...] = ()
-    last_nodes: Mapping[str, Node] = {}
+    store = context.store
+    await wait_until(lambda: store.state.cluster, store.changes)
     while True:
-        count = context.store.changes.count
-        state = context.store.state
-        if state.nodes is not last_nodes and state.cluster is not None:
-            last_nodes, managers = state.nodes, context.managers()
-            if managers != written:
-                await _write(context, managers)
-                written = managers
-        await context.store.changes.wait_newer(count)
+        nodes, managers = store.state.nodes, context.managers()
+        if managers != written:
+            await _write(context, managers)
+            written = managers
+        await wait_replaced(lambda: store.state.nodes, nodes, store.changes)
 
 
 async def _write(context: ManagerContext, managers: tuple[ManagerAddress, ...]) -> None:
@@ -96,18 +94,20 @@ async def wait_demoted(context: ManagerContext, credentials: Callable[[], NodeCr
     A node that is missing from the state is not demoted. The state alone is not enough either: a
     manager that replays the log sees every past role of its node, and may have been promoted since.
     """
+
+    def own_node() -> Node | None:
+        return context.store.state.nodes.get(context.membership.node_id)
+
     was_manager = False
     while True:
-        count = context.store.changes.count
-        node = context.store.state.nodes.get(context.membership.node_id)
+        node = own_node()
         is_manager = node is not None and NodeRole.MANAGER in node.spec.roles
         maybe_demoted = was_manager and node is not None and not is_manager
         if maybe_demoted and await _is_rejected(context, credentials()):
             return
         was_manager |= is_manager
-        with suppress(TimeoutError):
-            async with asyncio.timeout(POLL_INTERVAL.total_seconds() if maybe_demoted else None):
-                await context.store.changes.wait_newer(count)
+        timeout = POLL_INTERVAL.total_seconds() if maybe_demoted else None
+        await wait_replaced(own_node, node, context.store.changes, timeout=timeout)
 
 
 async def _is_rejected(context: ManagerContext, credentials: NodeCredentials) -> bool:

@@ -4,9 +4,10 @@ A write wakes every control loop before its own response is sent. The loops call
 `WriteCoalescer.wait` first, so the client does not wait for them.
 """
 
-import asyncio
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
+
+from warren.store.watch import Watch, wait_any_newer
 
 RESPONSE_WAIT = 0.005
 """The maximum time in seconds that a loop waits for pending responses."""
@@ -18,7 +19,7 @@ class WriteCoalescer:
     def __init__(self) -> None:
         self._in_flight = 0
         self._stalled = 0
-        self._idle = asyncio.Event()
+        self._idle: Watch[None] = Watch(None)
 
     @contextmanager
     def writing(self) -> Iterator[None]:
@@ -43,11 +44,8 @@ class WriteCoalescer:
     async def wait(self) -> None:
         """Waits a bounded time for in-flight writes to finish."""
         if self._in_flight > self._stalled:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(RESPONSE_WAIT):
-                    await self._idle.wait()
+            await wait_any_newer((self._idle, self._idle.count), timeout=RESPONSE_WAIT)
 
     def _wake_if_idle(self) -> None:
         if self._in_flight <= self._stalled:
-            self._idle.set()
-            self._idle = asyncio.Event()
+            self._idle.set(None)

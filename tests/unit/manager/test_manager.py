@@ -177,3 +177,23 @@ async def test_without_a_leader_a_call_ends_before_its_deadline_with_the_reason(
 
         error = status.error_from_rpc(refused.value)
         assert str(error) == "no leader: a quorum (majority) of the managers must be reachable"
+
+
+async def test_the_write_of_a_service_wakes_only_the_loops_that_read_services(monkeypatch) -> None:
+    async with running_manager() as manager:
+        control = warren_pb2_grpc.ControlStub(manager.channel)
+        changes, woken = manager.context.store.changes, []
+        await control.ApplyService(an_apply(a_spec(replicas=0), "image", "replicas"))
+        set_value = changes.set
+
+        def count_woken(index: int) -> None:
+            waiting = [each for each in changes._waiting if not each.done()]
+            set_value(index)
+            woken.append(sum(each.done() for each in waiting))
+
+        monkeypatch.setattr(changes, "set", count_woken)
+
+        await control.ApplyService(an_apply(a_spec(labels={"a": "b"}), "labels"))
+
+        # These are the reconciler, the publisher, the event log and the certificate issuer.
+        assert 0 < max(woken) <= 4

@@ -20,6 +20,7 @@ from warren.pki import certificates
 from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetCa
+from warren.store.watch import wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -92,11 +93,10 @@ async def run_rotation(context: ManagerContext, sessions: Sessions) -> None:
     """Advances CA rotations until canceled."""
     store, retrying = context.store, RetryBackoff()
     while True:
+        await wait_until(
+            lambda: store.state.cluster and store.state.cluster.ca_rotation, store.changes
+        )
         count = store.changes.count
-        cluster = store.state.cluster
-        if cluster is None or cluster.ca_rotation is None:
-            await store.changes.wait_newer(count)
-            continue
         command = ca_rotation.advance(store.state, sessions.ca_followed(), context.now())
         if command is None:
             with suppress(TimeoutError):

@@ -23,6 +23,7 @@ from warren.model.identity_ca import IdentityCaView
 from warren.pki import certificates, identity_certificates
 from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
+from warren.store.watch import wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -122,10 +123,8 @@ async def run_rotation(context: ManagerContext, sessions: Sessions) -> None:
     store, retrying = context.store, RetryBackoff()
     applied_at: datetime | None = None
     while True:
+        await wait_until(lambda: identity_rotation.is_rotating(store.state), store.changes)
         count = store.changes.count
-        if not identity_rotation.is_rotating(store.state):
-            await store.changes.wait_newer(count)
-            continue
         if identity_rotation.pending_nodes(store.state, sessions.identity_reports()):
             applied_at, command = None, None
         else:

@@ -25,7 +25,7 @@ from warren.model.errors import Unavailable, WarrenError
 from warren.model.peerings import Peering
 from warren.retrying import RetryBackoff
 from warren.state import maps
-from warren.store.watch import wait_any_newer
+from warren.store.watch import wait_any_newer, wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -91,8 +91,7 @@ class CatalogExchange:
     async def _wait_current_peerings(self) -> None:
         """Waits for a peering, and for the entries of earlier terms. Catalogs must not go back."""
         store, retrying = self._context.store, RetryBackoff()
-        while not store.state.peerings:
-            await store.changes.wait_newer(store.changes.count)
+        await wait_until(lambda: store.state.peerings, store.changes)
         while True:
             try:
                 await store.barrier()

@@ -25,7 +25,7 @@ from warren.state import references
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, PutConfig, PutSecret, Transaction
 from warren.state.references import Versioned
-from warren.store.watch import Watch, wait_any_newer
+from warren.store.watch import Watch, wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -110,17 +110,19 @@ class FileImporter:
     ) -> None:
         """Waits for a relevant change, so that other writes cause no work for each peering."""
         store, was_locked = self._context.store, self._decryptor.is_locked(before)
-        while self._finished.count == finished:
-            count, state = store.changes.count, store.state
-            if self._decryptor.is_locked(state) != was_locked:
-                self._retries.clear()
-                return
-            if imported_files.have_changed(before, state):
-                return
-            left = None if wake_at is None else (wake_at - self._context.now()).total_seconds()
-            if left is not None and left <= 0:
-                return
-            await wait_any_newer((store.changes, count), (self._finished, finished), timeout=left)
+        left = None if wake_at is None else (wake_at - self._context.now()).total_seconds()
+
+        def has_changed() -> bool:
+            return (
+                self._finished.count != finished
+                or self._decryptor.is_locked(store.state) != was_locked
+                or imported_files.have_changed(before, store.state)
+                or (wake_at is not None and wake_at <= self._context.now())
+            )
+
+        await wait_until(has_changed, store.changes, self._finished, timeout=left)
+        if self._decryptor.is_locked(store.state) != was_locked:
+            self._retries.clear()
 
     async def _import_all(self, peering: str, due: list[ExportedFile]) -> None:
         for file in due:

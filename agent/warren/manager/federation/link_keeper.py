@@ -16,7 +16,7 @@ from warren.model.errors import WarrenError
 from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
 from warren.state.commands import Command
-from warren.store.watch import wait_any_newer
+from warren.store.watch import wait_any_newer, wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -36,6 +36,9 @@ class LinkKeeper:
         retrying = RetryBackoff(BACKOFF)
         settled, settled_reports = ClusterState(), reports.count
         while True:
+            if not store.state.peerings:
+                settled = ClusterState()
+                await wait_until(lambda: store.state.peerings, store.changes)
             state, changes, reported = store.state, store.changes.count, reports.count
             commands = self._decide(settled, state, has_reports=reported != settled_reports)
             if not commands:
@@ -51,8 +54,6 @@ class LinkKeeper:
     ) -> list[Command]:
         """Returns the commands for `state`. The earlier state `settled` needed none."""
         commands: list[Command] = []
-        if not state.peerings:
-            return commands
         if has_reports or links.may_change(settled, state):
             commands += links.decide(state, self._sessions.link_reports, self._context.now())
         if export_numbers.may_change(settled, state):

@@ -3,9 +3,7 @@
 The web libraries are imported only once a port is set.
 """
 
-import asyncio
 import logging
-from contextlib import suppress
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
@@ -24,7 +22,7 @@ from warren.model.events import Event
 from warren.model.services import Secret
 from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
-from warren.store.watch import Watch
+from warren.store.watch import Watch, wait_replaced
 
 if TYPE_CHECKING:
     from OpenSSL import SSL
@@ -99,7 +97,7 @@ class Gateway:
         store, retrying = self._context.store, RetryBackoff()
         try:
             while True:
-                count, cluster = store.changes.count, store.state.cluster
+                cluster = store.state.cluster
                 try:
                     if cluster is not None:
                         await self._reconcile(router, events, cluster)
@@ -109,17 +107,12 @@ class Gateway:
                     logger.error("could not configure the gateway: %s", error, exc_info=is_bug)
                     await retrying.wait()
                     continue
-                await self._wait_changed(cluster, count)
+                check = CERTIFICATE_CHECK_INTERVAL.total_seconds()
+                await wait_replaced(
+                    lambda: store.state.cluster, cluster, store.changes, timeout=check
+                )
         finally:
             await self._close()
-
-    async def _wait_changed(self, cluster: Cluster | None, count: int) -> None:
-        """Waits until the cluster's settings change, or the certificate is due for a check."""
-        changes = self._context.store.changes
-        with suppress(TimeoutError):
-            async with asyncio.timeout(CERTIFICATE_CHECK_INTERVAL.total_seconds()):
-                while self._context.store.state.cluster is cluster:
-                    count = await changes.wait_newer(count)
 
     async def _reconcile(self, router: Router, events: EventLog, cluster: Cluster) -> None:
         port = cluster.spec.gateway_port

@@ -21,6 +21,7 @@ from warren.model.rollouts import AnalysisRecord
 from warren.model.units import format_duration
 from warren.retrying import RetryBackoff
 from warren.state.commands import RecordAnalysis
+from warren.store.watch import wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -58,8 +59,14 @@ class AnalysisLoop:
                 for check in due:
                     if check.key not in running:
                         running[check.key] = group.create_task(self._run_check(check))
-                await self._wait(count, list(running.values()), wake_at)
+                if running or wake_at is not None:
+                    await self._wait(count, list(running.values()), wake_at)
+                else:
+                    await wait_until(self._has_analyses, self._context.store.changes)
                 await self._context.write_coalescer.wait()
+
+    def _has_analyses(self) -> bool:
+        return any(analyses.due(self._context.store.state, self._context.now()))
 
     async def _wait(
         self, changes: int, running: list["asyncio.Task[None]"], wake_at: datetime | None

@@ -26,6 +26,7 @@ from warren.model.autoscaling import AutoscaleStatus, PrometheusTarget, QueryRes
 from warren.model.errors import WarrenError
 from warren.model.usages import NodeUsage
 from warren.state.commands import Batch, ScaleService
+from warren.store.watch import wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -76,8 +77,9 @@ class Autoscaler:
                     await self.evaluate(group)
                     if self._evaluations:
                         await asyncio.sleep(begin + self._interval() - time.monotonic())
-                    while not self._evaluations and not store.state.autoscaled():
-                        await store.changes.wait_newer(store.changes.count)
+                    await wait_until(
+                        lambda: self._evaluations or store.state.autoscaled(), store.changes
+                    )
         finally:
             self._evaluations, self._nodes, self._queries = {}, _Requests(), _Requests()
 

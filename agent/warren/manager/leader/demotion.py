@@ -4,7 +4,6 @@ A demoted manager first becomes a learner, so that it receives its own demotion,
 its log. It is then removed from the group, and its messages are ignored.
 """
 
-import asyncio
 import logging
 from collections.abc import Iterable
 from datetime import timedelta
@@ -14,6 +13,7 @@ from warren.model.errors import WarrenError
 from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
 from warren.store.log import LogMember
+from warren.store.watch import wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -31,11 +31,8 @@ async def remove_demoted(context: ManagerContext) -> None:
     """Removes demoted managers until canceled."""
     store, retrying = context.store, RetryBackoff()
     while True:
-        count = store.changes.count
+        await wait_until(lambda: demoted(store.state, store.status.roster), store.changes)
         leaving = demoted(store.state, store.status.roster)
-        if not leaving:
-            await store.changes.wait_newer(count)
-            continue
         await _wait_disconnected(context, leaving)
         for member in leaving:
             try:
@@ -53,9 +50,5 @@ async def remove_demoted(context: ManagerContext) -> None:
 async def _wait_disconnected(context: ManagerContext, members: tuple[LogMember, ...]) -> None:
     """Waits until all of the members have disconnected, or the timeout expires."""
     store, addresses = context.store, {member.address for member in members}
-    try:
-        async with asyncio.timeout(STOP_TIMEOUT.total_seconds()):
-            while addresses & store.status.learning:
-                await store.changes.wait_newer(store.changes.count)
-    except TimeoutError:
-        return
+    timeout = STOP_TIMEOUT.total_seconds()
+    await wait_until(lambda: not addresses & store.status.learning, store.changes, timeout=timeout)

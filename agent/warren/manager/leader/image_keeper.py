@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from functools import partial
 from typing import assert_never
 
 from warren.core.images import copies
@@ -20,7 +21,7 @@ from warren.model.errors import FailedPrecondition, Unavailable, WarrenError
 from warren.model.pushed_images import HoldAction, HoldOrder
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetImageCopies
-from warren.store.watch import Watch, wait_any_newer
+from warren.store.watch import Watch, wait_any_newer, wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -71,7 +72,7 @@ class ImageKeeper:
         async with asyncio.TaskGroup() as group:
             while True:
                 count, state, now = store.changes.count, store.state, self._context.now()
-                is_new = seen.images is not state.images or progress != self._progress.count
+                is_new = self._is_new(seen, progress)
                 is_due = abs(now - polled) >= POLL_INTERVAL or seen.nodes is not state.nodes
                 seen, progress = state, self._progress.count
                 if state.images and is_due:
@@ -82,9 +83,18 @@ class ImageKeeper:
                 if state.images and abs(now - collected) >= LIST_INTERVAL:
                     collected = now
                     await self._remove_unused(state, now)
-                timeout = POLL_INTERVAL.total_seconds() if state.images else None
-                watches = (store.changes, count), (self._progress, progress)
-                await wait_any_newer(*watches, timeout=timeout)
+                if state.images:
+                    watches = (store.changes, count), (self._progress, progress)
+                    await wait_any_newer(*watches, timeout=POLL_INTERVAL.total_seconds())
+                else:
+                    await wait_until(
+                        partial(self._is_new, seen, progress), store.changes, self._progress
+                    )
+
+    def _is_new(self, seen: ClusterState, progress: int) -> bool:
+        return (
+            seen.images is not self._context.store.state.images or progress != self._progress.count
+        )
 
     def _start_listings(self, group: asyncio.TaskGroup, state: ClusterState, now: datetime) -> None:
         """Asks every node once in each session which images it holds, and holders regularly."""

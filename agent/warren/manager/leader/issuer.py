@@ -7,10 +7,11 @@ can only report that it cannot renew.
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import partial
 
 from warren.core.certificates import directories, orders, pem, requirements, sharing, views
 from warren.core.certificates.orders import CertificatePlan
@@ -34,7 +35,7 @@ from warren.state import maps, references, versions
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch, PutCertificate, PutSecret
 from warren.state.routes import edge_nodes
-from warren.store.watch import Watch, wait_any_newer
+from warren.store.watch import Watch, wait_any_newer, wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -159,17 +160,23 @@ class CertificateIssuer:
         """
         store = self._context.store
         while True:
-            count, state, now = store.changes.count, store.state, self._context.now()
-            acme = _settings(state)
-            if acme.email:
-                for certificate in tuple(state.certificates.values()):
-                    settings, at = self._last_queried.get(certificate.secret, (None, now))
-                    is_due = settings != acme or now - at >= RENEWAL_INFO_INTERVAL
-                    if certificate.state is CertificateState.ISSUED and is_due:
-                        await self.update_renewal_window(certificate)
-            await wait_any_newer(
-                (store.changes, count), timeout=RENEWAL_INFO_INTERVAL.total_seconds()
+            for certificate in self._due_for_renewal_window():
+                await self.update_renewal_window(certificate)
+            await wait_until(
+                self._due_for_renewal_window,
+                store.changes,
+                timeout=RENEWAL_INFO_INTERVAL.total_seconds(),
             )
+
+    def _due_for_renewal_window(self) -> list[Certificate]:
+        state, now = self._context.store.state, self._context.now()
+        acme, due = _settings(state), []
+        for certificate in state.certificates.values() if acme.email else ():
+            settings, at = self._last_queried.get(certificate.secret, (None, now))
+            is_due = settings != acme or now - at >= RENEWAL_INFO_INTERVAL
+            if certificate.state is CertificateState.ISSUED and is_due:
+                due.append(certificate)
+        return due
 
     async def _watch_directory(self) -> None:
         """Applies a change of the ACME directory to certificates that have not recorded theirs."""
@@ -189,16 +196,26 @@ class CertificateIssuer:
                     continue
                 retrying.succeeded()
                 directory = directories.configured_url(state)
-            await wait_any_newer((store.changes, count))
+            await store.changes.wait_newer(count)
+            await wait_until(partial(self._is_directory_stale, directory), store.changes)
+
+    def _is_directory_stale(self, directory: str) -> bool:
+        state = self._context.store.state
+        return (
+            not directory
+            or directories.configured_url(state) != directory
+            or bool(self._directory_changes(state, directory))
+        )
 
     async def _record_directory(self, state: ClusterState, directory: str) -> None:
-        if self._context.store.knows(_DIRECTORY_SINCE):
-            changed = directories.record_directory(state, directory)
-        else:
-            changed = directories.mark_for_reissue(state, directory, self._context.now())
-        if changed:
+        if changed := self._directory_changes(state, directory):
             commands = tuple(PutCertificate(certificate=each) for each in changed)
             await self._context.store.commit(Batch(commands=commands))
+
+    def _directory_changes(self, state: ClusterState, directory: str) -> Sequence[Certificate]:
+        if self._context.store.knows(_DIRECTORY_SINCE):
+            return directories.record_directory(state, directory)
+        return directories.mark_for_reissue(state, directory, self._context.now())
 
     async def _step_with_retries(self, name: str) -> None:
         retrying = RetryBackoff()

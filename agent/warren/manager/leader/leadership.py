@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from warren.core.cluster.nodes import initial_heartbeats
 from warren.manager.context import ManagerContext
 from warren.manager.workers.liveness import NodeLiveness
+from warren.store.watch import wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -46,14 +47,14 @@ class Leadership:
 
     async def _wait_elected(self) -> int:
         store = self._context.store
-        while not store.status.is_leader:
-            await store.changes.wait_newer(store.changes.count)
+        await wait_until(self._context.is_leader, store.changes)
         return store.status.term
 
     async def _wait_term_end(self, term: int) -> None:
         store = self._context.store
-        while store.status.is_leader and store.status.term == term:
-            await store.changes.wait_newer(store.changes.count)
+        await wait_until(
+            lambda: not store.status.is_leader or store.status.term != term, store.changes
+        )
 
 
 async def _run_loop(loop: Callable[[], Awaitable[None]]) -> None:

@@ -40,7 +40,7 @@ from warren.model.views import NodeImages
 from warren.retrying import RetryBackoff
 from warren.state import images
 from warren.state.cluster import ClusterState
-from warren.store.watch import wait_any_newer
+from warren.store.watch import wait_any_newer, wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -136,6 +136,11 @@ class ImagePrepuller:
                     group.create_task(self._fetch(rollout_id, state, running[rollout_id]))
                 self._follow_moves(state, group)
                 await store.changes.wait_newer(count)
+                await wait_until(self._has_work, store.changes)
+
+    def _has_work(self) -> bool:
+        state = self._context.store.state
+        return bool(self._statuses or self._moves or _running(state) or _moving(state))
 
     async def _serve_requests(self, group: asyncio.TaskGroup) -> None:
         try:

@@ -18,6 +18,7 @@ from warren.retrying import RetryBackoff
 from warren.state.cluster import ClusterState
 from warren.state.commands import ResealedSecret, ResealSecrets
 from warren.store.encryption import SecretCipher
+from warren.store.watch import wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -47,12 +48,13 @@ class SecretReencryptor:
             retrying.succeeded()
             if not done:
                 await store.changes.wait_newer(count)
+                await wait_until(lambda: self._skipped or _has_old_keys(store.state), store.changes)
 
     async def step(self) -> bool:
         """Re-encrypts one batch. Returns False if there is nothing more that can be done."""
         state = self._context.store.state
         keys = state.secret_keys
-        if keys is None or len(keys.keys) < 2:
+        if keys is None or not _has_old_keys(state):
             self._skipped.clear()
             return False
         if self._context.keyring.is_locked(keys):
@@ -93,6 +95,10 @@ class SecretReencryptor:
         for each in chosen:
             number = each.version.number
             self._skipped.add(FileKey(kind=FileKind.SECRET, name=each.name, number=number))
+
+
+def _has_old_keys(state: ClusterState) -> bool:
+    return state.secret_keys is not None and len(state.secret_keys.keys) > 1
 
 
 def _next_batch(state: ClusterState, broken: set[FileKey]) -> tuple[ResealedSecret, ...]:

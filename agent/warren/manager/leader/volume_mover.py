@@ -7,7 +7,7 @@ simply continues. `core/volume_moves/phases.py` makes the decisions between the 
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Coroutine, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Hashable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
@@ -31,6 +31,7 @@ from warren.model.volume_moves import (
 from warren.model.volumes import Volume
 from warren.retrying import RetryBackoff
 from warren.state.commands import ForgetVolumeLeftover, SetVolumeMove
+from warren.store.watch import wait_replaced
 
 logger = logging.getLogger(__name__)
 
@@ -61,16 +62,12 @@ class VolumeMover:
         store = self._context.store
         async with asyncio.TaskGroup() as group:
             running: dict[Hashable, asyncio.Task[None]] = {}
-            volumes: Mapping[str, Volume] = {}
             while True:
-                count = store.changes.count
-                known, volumes = volumes, store.state.volumes
-                if volumes is not known:
-                    running = {key: job for key, job in running.items() if not job.done()}
-                    for key, job in self._jobs():
-                        if key not in running:
-                            running[key] = group.create_task(job())
-                await store.changes.wait_newer(count)
+                running = {key: job for key, job in running.items() if not job.done()}
+                for key, job in self._jobs():
+                    if key not in running:
+                        running[key] = group.create_task(job())
+                await wait_replaced(lambda: store.state.volumes, store.state.volumes, store.changes)
 
     def _jobs(self) -> Iterator[tuple[Hashable, Job]]:
         state = self._context.store.state

@@ -18,7 +18,7 @@ from warren.model.nodes import NodeState
 from warren.retrying import RetryBackoff
 from warren.state import versions
 from warren.state.commands import Batch, SetVolumeData
-from warren.store.watch import wait_any_newer
+from warren.store.watch import wait_until
 
 logger = logging.getLogger(__name__)
 
@@ -76,8 +76,9 @@ class VolumeRecorder:
         store, reports, now = self._context.store, self._sessions.volume_changes, self._context.now
         volumes, count = store.state.volumes, reports.count
         due = min(filter(None, (decision.wake_at, now() + _RECHECK)))
-        while store.state.volumes is volumes and reports.count == count and now() < due:
-            timeout = (due - now()).total_seconds() if volumes else None
-            await wait_any_newer(
-                (store.changes, store.changes.count), (reports, count), timeout=timeout
-            )
+        await wait_until(
+            lambda: store.state.volumes is not volumes or reports.count != count or now() >= due,
+            store.changes,
+            reports,
+            timeout=(due - now()).total_seconds() if volumes else None,
+        )

@@ -7,7 +7,6 @@ it reconnects.
 
 import asyncio
 import logging
-from collections.abc import Mapping
 from datetime import timedelta
 
 from warren.core.volumes import volume_drivers
@@ -18,6 +17,7 @@ from warren.model.errors import WarrenError
 from warren.model.volumes import Volume
 from warren.retrying import RetryBackoff
 from warren.state.commands import ForgetVolume
+from warren.store.watch import wait_replaced
 
 logger = logging.getLogger(__name__)
 
@@ -41,15 +41,13 @@ class VolumeRemover:
         store = self._context.store
         async with asyncio.TaskGroup() as group:
             in_progress: dict[str, asyncio.Task[None]] = {}
-            volumes: Mapping[str, Volume] = {}
             while True:
-                count = store.changes.count
-                known, volumes = volumes, store.state.volumes
-                for volume in volumes.values() if volumes is not known else ():
+                volumes = store.state.volumes
+                for volume in volumes.values():
                     job = in_progress.get(volume.id)
                     if volume.removing and (job is None or job.done()):
                         in_progress[volume.id] = group.create_task(self._remove(volume))
-                await store.changes.wait_newer(count)
+                await wait_replaced(lambda: store.state.volumes, volumes, store.changes)
 
     async def _remove(self, volume: Volume) -> None:
         """Retries until the data is deleted, or the volume's record is gone."""

@@ -6,7 +6,7 @@ a call cancels its work, as a client's disconnection does, so no handler needs t
 
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator
-from contextlib import aclosing, asynccontextmanager, suppress
+from contextlib import aclosing, asynccontextmanager
 from dataclasses import dataclass
 
 from warren.api.methods import Method
@@ -14,6 +14,7 @@ from warren.manager import authorization
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import WarrenError
+from warren.store.watch import wait_replaced
 
 REVIEW_INTERVAL = 1.0
 """The seconds between two reviews while no credential changes. They find the expired ones."""
@@ -38,17 +39,21 @@ class OpenCalls:
     def __init__(self, context: ManagerContext) -> None:
         self._context = context
         self._calls: set[_OpenCall] = set()
+        self._was_called = asyncio.Event()
+        """Is clear only while there is no call, so that an idle manager does not wake up."""
 
     async def run(self) -> None:
         """Reviews the calls until canceled."""
         store = self._context.store
         while True:
+            await self._was_called.wait()
             accesses = store.state.accesses
             self.review()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(REVIEW_INTERVAL):
-                    while store.state.accesses is accesses:
-                        await store.changes.wait_newer(store.changes.count)
+            await wait_replaced(
+                lambda: store.state.accesses, accesses, store.changes, timeout=REVIEW_INTERVAL
+            )
+            if not self._calls:
+                self._was_called.clear()
 
     def review(self) -> None:
         """Ends the calls that the current state no longer allows."""
@@ -65,6 +70,7 @@ class OpenCalls:
         try:
             async with call.scope:
                 self._calls.add(call)
+                self._was_called.set()
                 self._review(call)
                 yield
         except TimeoutError:
