@@ -45,7 +45,7 @@ def main() -> None:
             before = _cpu(h)
             p50, p99 = latency_ms(connection, options.writes)
             print(f"one write, via {name}: p50 {p50:.2f} ms, p99 {p99:.2f} ms")
-            _print_cpu(h, leader, before, options.writes + WARM_UP)
+            leader_ms = _print_cpu(h, leader, before, options.writes + WARM_UP)
             before = _cpu(h)
             rate = throughput(connection, options.clients, options.each)
             print(f"{options.clients} in flight, via {name}: {rate:.0f} writes/s")
@@ -53,6 +53,7 @@ def main() -> None:
             if first is leader:
                 figures.offer("one write through the API, p50, p99", p50, p99)
                 figures.offer("64 writes in flight through the API", rate)
+                figures.offer("leader's CPU time for a write", leader_ms)
 
 
 def operator_connection(leader: Host, order: list[Host]) -> Connection:
@@ -115,11 +116,14 @@ def _cpu(made: list[Host]) -> dict[str, float]:
     return used
 
 
-def _print_cpu(made: list[Host], leader: Host, before: dict[str, float], writes: int) -> None:
+def _print_cpu(made: list[Host], leader: Host, before: dict[str, float], writes: int) -> float:
+    """Prints each process's CPU time per write, and returns the leader's in ms."""
     after = _cpu(made)
     spent = {name: (after[name] - before[name]) / writes * 1000 for name in after}
-    print(f"  leader's CPU time per write: {spent.pop(leader.name):.2f} ms", end="; ")
+    leader_ms = spent.pop(leader.name)
+    print(f"  leader's CPU time per write: {leader_ms:.2f} ms", end="; ")
     print(", ".join(f"{name} {ms:.2f} ms" for name, ms in spent.items()))
+    return leader_ms
 
 
 if __name__ == "__main__":
