@@ -130,7 +130,8 @@ def commands(parser, path=()):
     if below is None:
         yield " ".join(path), parser
         return
-    for child, name in {child: name for name, child in reversed(below.choices.items())}.items():
+    names = {child: name for name, child in reversed([*below.choices.items()])}
+    for child, name in names.items():
         yield from commands(child, (*path, name))
 
 
