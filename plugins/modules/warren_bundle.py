@@ -151,7 +151,7 @@ import os
 import platform
 import re
 import shutil
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 from typing import Any
 
@@ -159,6 +159,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.warren.core.plugins.module_utils.architectures import SUPPORTED, normalized
 from ansible_collections.warren.core.plugins.module_utils.bundle import (
     bundle_files,
+    bundle_progress,
     bundle_sections,
     bundle_wheels,
 )
@@ -305,10 +306,14 @@ def _rebuild(
     shutil.rmtree(part, ignore_errors=True)
     unchanged = set(header["sections"]) - {each.name for each in stale}
     files = _link_unchanged(directory, part, before, unchanged)
+    bundle_progress.report(f"building {', '.join(each.name for each in stale) or 'the manifest'}")
     with ThreadPoolExecutor(max_workers=4) as pool:
-        for section, built in pool.map(lambda each: (each, each.build(part / each.prefix)), stale):
-            for name, entry in built.items():
+        builds = {pool.submit(each.build, part / each.prefix): each for each in stale}
+        for done, finished in enumerate(as_completed(builds), 1):
+            section = builds[finished]
+            for name, entry in finished.result().items():
                 files[section.prefix + name] = {**entry, "section": section.name}
+            bundle_progress.report(f"built {section.name} ({done} of {len(stale)})")
     manifest = {**header, "files": files}
     bundle_files.save_manifest(part, manifest)
     _swap(part, directory)

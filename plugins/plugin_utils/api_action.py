@@ -29,20 +29,10 @@ versions execute modules as usual.
 """
 
 
-class ApiAction(NormalAction):
+class ForkingAction(NormalAction):
     """An action plugin that runs the module entry point `main`."""
 
     main: Callable[[], None]
-
-    def run(
-        self, tmp: str | None = None, task_vars: dict[str, Any] | None = None
-    ) -> dict[str, Any]:
-        """Runs the module, with numbers that YAML would alter restored to their source text."""
-        self._task.args = as_typed(self._task.args)
-        show_values = self._templar.template((task_vars or {}).get("warren_show_values", ""))
-        if show_values and not self._task.action.endswith("warren_context"):  # It calls no API.
-            self._task.args.setdefault("show_values", show_values)
-        return super().run(tmp, task_vars)
 
     def _execute_module(
         self, *, task_vars: dict[str, Any] | None = None, wrap_async: bool = False, **more: Any
@@ -78,6 +68,20 @@ class ApiAction(NormalAction):
         chosen = constants.config.get_config_value("INTERPRETER_PYTHON", variables=variables)
         python = self._templar.template(chosen) or "auto"
         return python == sys.executable or python.startswith("auto")
+
+
+class ApiAction(ForkingAction):
+    """An action plugin for a module that calls the cluster API."""
+
+    def run(
+        self, tmp: str | None = None, task_vars: dict[str, Any] | None = None
+    ) -> dict[str, Any]:
+        """Runs the module, with numbers that YAML would alter restored to their source text."""
+        self._task.args = as_typed(self._task.args)
+        show_values = self._templar.template((task_vars or {}).get("warren_show_values", ""))
+        if show_values and not self._task.action.endswith("warren_context"):  # It calls no API.
+            self._task.args.setdefault("show_values", show_values)
+        return super().run(tmp, task_vars)
 
 
 def _playbook() -> str:

@@ -24,6 +24,7 @@ from warren.model.errors import FailedPrecondition
 
 COLLECTION = "warren.core"
 SITE = f"{COLLECTION}.site"
+_PROGRESS = "bundle: "
 _COLLECTION = "ansible_collections/warren/core"
 _PYTHON_PATH = Path(warren.__file__).resolve().parent.parent
 INSTALL = "pipx install --include-deps git+https://github.com/cuemby/warren-ansible.git"
@@ -94,6 +95,8 @@ class Run:
     play: str = ""
     """The latest play that had something to do."""
     task: str = ""
+    progress: str = ""
+    """The latest line that the task has printed about its progress."""
     running: list[str] = field(default_factory=list)
     """The hosts that are working on the task."""
     changes: dict[str, list[str]] = field(default_factory=dict)
@@ -115,13 +118,13 @@ class Run:
             case "playbook_on_start":
                 self.process = event["pid"]
             case "runner_on_start":
-                self.task = data["task"]
+                self.task, self.progress = data["task"], ""
                 self.running.append(host)
                 return
             case "runner_on_ok" if not data["task_action"].endswith("validate_argument_spec"):
                 self.play = data["play"]
-                if data["res"].get("changed"):
-                    self.changes.setdefault(data["task"], []).append(host)
+                for change in _changes(data):
+                    self.changes.setdefault(change, []).append(host)
             case "runner_on_failed" if not data.get("ignore_errors"):
                 reason = _reason(data["res"])
                 # The message of a failed command does not say what the command was for.
@@ -134,6 +137,8 @@ class Run:
                 # This drops the failures that a playbook has rescued or ignored.
                 failed = {*data["failures"], *data["dark"]}
                 self.failures = {k: v for k, v in self.failures.items() if k in failed}
+            case "verbose" if event.get("stdout", "").startswith(_PROGRESS):
+                self.progress = event["stdout"].strip().rpartition(_PROGRESS)[2]
             case "verbose" | "error":
                 self.messages += event.get("stdout", "") + "\n"
         if host in self.running and event["event"].startswith("runner_on_"):
@@ -262,6 +267,13 @@ def _stopping_on_signal(state: Run) -> Iterator[_Stop]:
     finally:
         for number, handler in previous.items():
             signal.signal(number, handler)
+
+
+def _changes(data: Mapping[str, Any]) -> list[str]:
+    """Returns the name of a task that has changed something, or of each changed component."""
+    if data["task_action"].endswith("warren_install"):
+        return [f"Install {name}" for name in data["res"].get("changes", ())]
+    return [data["task"]] if data["res"].get("changed") else []
 
 
 def _notes(event: Mapping[str, Any]) -> list[Any]:

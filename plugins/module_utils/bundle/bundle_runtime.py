@@ -24,7 +24,11 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import architectures
-from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files, debian_archive
+from ansible_collections.warren.core.plugins.module_utils.bundle import (
+    bundle_files,
+    bundle_progress,
+    debian_archive,
+)
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 from ansible_collections.warren.core.plugins.module_utils.bundle.debian_archive import (
     Archive,
@@ -129,6 +133,7 @@ def write(
         tree[f"licenses/{name}"] = _follow(files, _copyright(files, name)).content
     tree["packages.json"] = (json.dumps(listing, indent=1, sort_keys=True) + "\n").encode()
     (target / "packages.json").write_bytes(tree["packages.json"])
+    bundle_progress.report(f"compressing {sum(map(len, tree.values())) >> 20} MiB of programs")
     pack(tree, target / "runtime.tar.gz")
     return bundle_files.digest_of([LAYOUT, listing, sorted(tree)])
 
@@ -207,9 +212,14 @@ def _unpack(archive: Archive, packages: Iterable[Package]) -> dict[str, File]:
         found = debian_archive.files(archive.download(package), CANDIDATES)
         return {path: File(package.name, content) for path, content in found}
 
+    files: dict[str, File] = {}
+    ordered = sorted(packages, key=lambda each: each.name)
     with ThreadPoolExecutor(max_workers=4) as pool:
-        unpacked = pool.map(read, sorted(packages, key=lambda each: each.name))
-        return {path: file for each in unpacked for path, file in each.items()}
+        for done, unpacked in enumerate(pool.map(read, ordered), 1):
+            files |= unpacked
+            if done % 10 == 0 or done == len(ordered):
+                bundle_progress.report(f"fetched {done} of {len(ordered)} packages")
+    return files
 
 
 def _follow(files: Mapping[str, File], path: str) -> File:

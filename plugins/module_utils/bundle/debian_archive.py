@@ -29,7 +29,11 @@ from urllib.error import HTTPError
 from urllib.parse import quote
 
 from ansible.module_utils.urls import open_url
-from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files, bundle_tools
+from ansible_collections.warren.core.plugins.module_utils.bundle import (
+    bundle_files,
+    bundle_progress,
+    bundle_tools,
+)
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 
 RELEASE = "trixie"
@@ -97,6 +101,7 @@ class Archive:
         """Returns the newest version of each binary package."""
         with self._lock:
             if architecture not in self._packages:
+                bundle_progress.report(f"reading Debian's package lists for {architecture}")
                 self._packages[architecture] = newest(
                     Package(suite.mirror, fields)
                     for suite in self.suites

@@ -77,7 +77,7 @@ class PlaybookProgress:
         hosts = ", ".join(run.running[:_HOSTS_SHOWN])
         if len(run.running) > _HOSTS_SHOWN:
             hosts += f" and {len(run.running) - _HOSTS_SHOWN} more"
-        line = self._line(f"  {hosts}: {run.task}")
+        line = self._line(f"  {hosts}: {run.progress or run.task}")
         if self._terminal:
             self._draw(line[: shutil.get_terminal_size().columns - 1])
         elif time.monotonic() - self._printed >= _QUIET_SECONDS:
