@@ -31,6 +31,7 @@
       ansible.builtin.import_role:
         name: warren.core.cluster
         tasks_from: exist
+        rolespec_validate: false  # The first play has validated the variables.
       tags: [cluster]
 
 - name: Join managers one at a time
@@ -69,6 +70,7 @@
       ansible.builtin.import_role:
         name: warren.core.ingress
         tasks_from: node
+        rolespec_validate: false
       tags: [ingress]
 
     # A host needs its old rules until the cluster has accepted its new roles and networks. A run with --tags

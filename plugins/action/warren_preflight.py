@@ -16,9 +16,12 @@ import time
 from typing import Any
 
 from ansible.plugins.action import ActionBase
+from ansible_collections.warren.core.plugins.plugin_utils import preloading
 
 PYTHON_MIN = (3, 9)
 NOT_FOUND = 127
+
+preloading.preload()  # Every playbook that installs something starts with this action.
 
 
 class ActionModule(ActionBase):

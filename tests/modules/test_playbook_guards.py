@@ -189,7 +189,7 @@ def test_the_cluster_role_can_be_checked_one_host_at_a_time(playbook: Play, tmp_
     ready = {"ansible.builtin.import_role": {"name": "warren.core.cluster", "tasks_from": "ready"}}
     play = {"hosts": "warren_managers", "gather_facts": False, "serial": 1, "tasks": [ready]}
     own.write_text(json.dumps([play]))
-    bare = variables(ansible_facts={"warren_host": {"member": {}}})
+    bare = variables(ansible_facts={"warren_host": {"member": {}}}, warren_node_border=True)
 
     played = playbook(str(own), "-i", str(hosts), "--check", *bare)
 

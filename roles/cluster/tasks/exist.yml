@@ -47,7 +47,7 @@
   when: __cluster_unreachable
 
 - name: Set up the control node's credentials
-  ansible.builtin.include_tasks: access.yml
+  ansible.builtin.import_tasks: access.yml
   when: not (ansible_check_mode and __cluster_unreachable)
 
 - name: Apply the settings to the existing cluster with the new credentials

@@ -24,3 +24,6 @@
   warren.core.warren_units:
     names: "{{ __cluster_units }}"
   when: not ansible_check_mode
+
+- name: Wait for the new manager
+  ansible.builtin.import_tasks: new_manager.yml

@@ -25,7 +25,8 @@
              if ansible_failed_result.error | default('') == 'NotFound' else ansible_failed_result.msg }}
 
 - name: Configure the border nodes
-  ansible.builtin.import_tasks: border.yml
+  ansible.builtin.include_tasks: border.yml
+  when: __cluster_node_border != 'unchanged'
 
 - name: Wait for a leader and update the control node's context
   when: not (ansible_check_mode and __cluster_unreachable)

@@ -22,6 +22,7 @@
 
 - name: Check the managers for an existing cluster
   ansible.builtin.include_tasks: query_managers.yml
+  run_once: true
   when:
     - __cluster_counts.members == 0
     - __cluster_known.nodes is not defined
