@@ -13,7 +13,7 @@ from pathlib import Path
 PAGE = "docs/internals/design/deletion.md"
 _DELETES = re.compile(r"(rmtree|unlink|(os|disk)\.(remove|f?truncate))\b|DELETE FROM")
 _TASK_DELETES = re.compile(
-    r"^\s*((absent|swept|restored):|RuntimeDirectory=)"
+    r"^\s*((absent|swept|restored|- absent|- registries):|RuntimeDirectory=)"
     r"|^[^#\n]*(\b(state: (absent|left)|rm|rmtree|unlink|runtime\.remove|"
     r"tmpfiles|autoremove)\b| -delete\b)",
     re.MULTILINE,

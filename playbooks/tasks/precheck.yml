@@ -15,6 +15,7 @@
   ansible.builtin.import_role:
     name: warren.core.bundle
     tasks_from: verify
+    rolespec_validate: false  # The installation validates the variables.
   tags: [bundle]
 
 - name: Validate the registry settings

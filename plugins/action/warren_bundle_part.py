@@ -9,14 +9,13 @@ changed agent costs one small file transfer.
 
 from __future__ import annotations
 
-import tarfile
 import tempfile
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
-from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files, bundle_parts
 
 MODULE = "warren.core.warren_bundle_part"
 
@@ -72,7 +71,7 @@ class ActionModule(ActionBase):
         remote = self._make_tmp_path()
         try:
             with tempfile.NamedTemporaryFile(prefix="warren-part-", suffix=".tar") as local:
-                pack(bundle, missing, local)
+                bundle_parts.pack(bundle, missing, local)
                 local.flush()
                 archive = self._connection._shell.join_path(remote, "part.tar")
                 self._transfer_file(local.name, archive)
@@ -80,12 +79,3 @@ class ActionModule(ActionBase):
             return self._execute_module(MODULE, module_args=sent, task_vars=task_vars)
         finally:
             self._remove_tmp_path(remote)
-
-
-def pack(bundle: Path, names: list[str], into: IO[bytes]) -> None:
-    """Writes a GNU tar archive, because wheel names can exceed the ustar limit of 100
-    characters.
-    """
-    with tarfile.open(fileobj=into, mode="w", format=tarfile.GNU_FORMAT) as tar:
-        for name in names:
-            tar.add(bundle / name, arcname=name)

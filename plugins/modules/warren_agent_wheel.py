@@ -59,6 +59,12 @@ digest:
   description: Digest of the sources.
   type: str
   returned: success
+manager_packages:
+  description: The dependencies that the extra C(worker) omits. Older sources have no such extra.
+  type: list
+  elements: str
+  returned: success
+  version_added: 0.4.0
 """
 
 import shutil
@@ -87,7 +93,8 @@ def main() -> None:
             wheel = build_wheel(agent, cache, cache / digest)
     except bundle_files.BundleError as error:
         module.fail_json(msg=str(error))
-    module.exit_json(changed=False, path=str(wheel), digest=digest)
+    for_managers = bundle_wheels.manager_packages(agent)
+    module.exit_json(changed=False, path=str(wheel), digest=digest, manager_packages=for_managers)
 
 
 def build_wheel(agent: Path, cache: Path, wheel_dir: Path) -> Path:

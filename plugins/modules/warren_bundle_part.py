@@ -75,15 +75,11 @@ digest:
   type: str
 """
 
-import platform
-import shutil
-import tarfile
 from pathlib import Path
-from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.warren.core.plugins.module_utils import architectures
-from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files, bundle_parts
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 from ansible_collections.warren.core.plugins.module_utils.host import versioned_directories
 
@@ -103,52 +99,12 @@ def main() -> None:
     directory = Path(module.params["path"])
     try:
         if not module.params["archive"]:
-            module.exit_json(changed=False, present=local_state(directory))
+            module.exit_json(changed=False, present=bundle_parts.local_state(directory))
         with bundle_files.locked(versioned_directories.LOCK):
-            receive(directory, module.params["part"], Path(module.params["archive"]))
+            bundle_parts.receive(directory, module.params["part"], Path(module.params["archive"]))
     except BundleError as error:
         module.fail_json(msg=str(error))
     module.exit_json(changed=True)
-
-
-def local_state(directory: Path) -> dict[str, Any]:
-    """Returns the digest of the host's part of the bundle and the checksum of each file in it."""
-    try:
-        part = bundle_files.load_manifest(directory)
-    except BundleError:
-        return {"digest": "", "files": {}}
-    missing = [name for name in part["files"] if not (directory / name).is_file()]
-    files = {name: entry["sha256"] for name, entry in part["files"].items() if name not in missing}
-    return {"digest": "" if missing else part["digest"], "files": files}
-
-
-def receive(directory: Path, part: dict[str, Any], archive: Path) -> None:
-    """Unpacks and verifies the transferred files, and deletes obsolete ones of earlier parts."""
-    if architectures.MACHINES.get(part["architecture"]) != platform.machine():
-        raise BundleError(
-            f"bundle: built for {part['architecture']}, but this host is {platform.machine()}"
-        )
-    directory.mkdir(parents=True, exist_ok=True)
-    # Until the part is complete, the manifest vouches for no file, but lists all that are Warren's.
-    own = {*local_state(directory)["files"], *part["files"]}
-    unverified = {name: {"sha256": ""} for name in own}
-    bundle_files.save_manifest(directory, {**part, "digest": "", "files": unverified})
-    with tarfile.open(archive) as tar:
-        for member in tar:
-            if member.name not in part["files"]:
-                raise BundleError(f"bundle: received {member.name}, which is not in the manifest")
-            target = directory / member.name
-            target.parent.mkdir(parents=True, exist_ok=True)
-            content = tar.extractfile(member)
-            if content is not None:
-                with target.open("wb") as file:
-                    shutil.copyfileobj(content, file, 1 << 20)
-    found = bundle_files.problems(directory, part["files"])
-    if found:
-        raise BundleError("\n".join(found))
-    for name in own - part["files"].keys():
-        (directory / name).unlink()
-    bundle_files.save_manifest(directory, part)
 
 
 if __name__ == "__main__":

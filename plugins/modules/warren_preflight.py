@@ -167,6 +167,11 @@ options:
         type: list
         elements: str
         default: []
+  components:
+    description: Whether to find out which of the installed components are unchanged.
+    type: bool
+    default: false
+    version_added: 0.4.0
 attributes:
   check_mode:
     description: The module changes nothing, so it behaves the same in check mode.
@@ -184,6 +189,14 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+current_components:
+  description:
+    - The digests of the installed components, for M(warren.core.warren_install).
+    - The list is empty without O(components), and if the host differs from any of them.
+  returned: success
+  type: list
+  elements: str
+  version_added: 0.4.0
 problems:
   description: The problems that were found, one line each.
   returned: always
@@ -211,6 +224,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.warren.core.plugins.module_utils.firewall import firewalls
 from ansible_collections.warren.core.plugins.module_utils.host import (
     apparmor,
+    components,
     dpkg,
     haproxy_package,
     host_files,
@@ -282,6 +296,7 @@ def main() -> None:
                 "default": "refuse",
             },
             "firewall": {"type": "dict", "options": firewalls.OPTIONS},
+            "components": {"type": "bool", "default": False},
         },
         supports_check_mode=True,
     )
@@ -302,12 +317,21 @@ def main() -> None:
     module.exit_json(
         changed=False,
         problems=report.problems,
+        current_components=current_components(module, packages),
         time=time.time(),
         ansible_facts={
             "warren_host": host,
             "warren_portable_runtime": runtimes.installed_portable(),
         },
     )
+
+
+def current_components(module: AnsibleModule, packages: list[dpkg.InstalledPackage]) -> list[str]:
+    """Returns no digests after an error. The installation then runs, and reports it."""
+    try:
+        return components.current(module, packages) if module.params["components"] else []
+    except Exception:  # noqa: BLE001 - the record may be from another version of Warren
+        return []
 
 
 def gather_facts(options: dict[str, Any], packages: list[dpkg.InstalledPackage]) -> dict[str, Any]:

@@ -67,22 +67,13 @@ ansible_facts:
 """
 
 from pathlib import Path
-from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
-from ansible_collections.warren.core.plugins.module_utils.host import (
-    portable_runtime,
-    runtimes,
-    selinux,
-    versioned_directories,
-)
+from ansible_collections.warren.core.plugins.module_utils.host import portable_runtime, runtimes
 from ansible_collections.warren.core.plugins.module_utils.host.system_users import (
     add_user,
     has_user,
 )
-
-USERS = (runtimes.TABLE["portable"]["dns_user"], runtimes.TABLE["portable"]["edge_user"])
 
 
 def main() -> None:
@@ -99,15 +90,15 @@ def main() -> None:
     entry = module.params["entry"]
     archive = Path(module.params["archive"]) if module.params["archive"] else None
     before = runtimes.installed_portable()
-    after = desired(before, entry["runtime"], update=module.params["update"])
-    missing_users = [name for name in USERS if not has_user(name)]
+    after = portable_runtime.desired(before, entry["runtime"], update=module.params["update"])
+    missing_users = [name for name in portable_runtime.USERS if not has_user(name)]
     if not module.check_mode:
         if not archive and not runtimes.installed_portable(Path(after["directory"])):
             module.exit_json(changed=False, needs_archive=True)
         for name in missing_users:
             add_user(module, name)
         try:
-            if after != before and (warning := install(after, archive, entry)):
+            if after != before and (warning := portable_runtime.install(after, archive, entry)):
                 module.warn(warning)
         except (portable_runtime.InstallError, OSError) as error:
             module.fail_json(msg=str(error))
@@ -116,37 +107,6 @@ def main() -> None:
         diff={"before": before, "after": after},
         ansible_facts={"warren_portable_runtime": after},
     )
-
-
-def desired(installed: dict[str, Any], offered: dict[str, Any], *, update: bool) -> dict[str, Any]:
-    """Returns the description of the runtime that the host should have."""
-    is_usable = installed.get("layout") == offered["layout"]
-    return installed if is_usable and not update else offered
-
-
-def install(description: dict[str, Any], archive: Path | None, entry: dict[str, Any]) -> str:
-    """Makes the runtime the current one, and returns a warning if it could not be labeled.
-
-    A complete directory is reused, because daemons may be running from it.
-    """
-    directory = Path(description["directory"])
-    with bundle_files.locked(versioned_directories.LOCK):
-        versioned_directories.prepare(runtimes.LINK)
-        present = runtimes.installed_portable(directory).get("id")
-        if present not in (None, description["id"]):
-            raise portable_runtime.InstallError(
-                f"runtime {present} has the same directory as {description['id']}: drain the node, "
-                f"remove {directory}, and run the playbook again"
-            )
-        if archive and not present:
-            if problem := bundle_files.problem(archive.parent, archive.name, entry):
-                raise portable_runtime.InstallError(problem)
-            portable_runtime.create(archive, directory)
-        portable_runtime.describe(directory, description)
-        warning = selinux.relabel([directory], recursive=True)
-        if runtimes.LINK.resolve() != directory.resolve():
-            versioned_directories.activate(runtimes.LINK, directory)
-    return warning
 
 
 if __name__ == "__main__":

@@ -59,8 +59,7 @@ started:
 """
 
 from ansible.module_utils.basic import AnsibleModule
-
-RUNNING = ("active", "activating", "reloading")
+from ansible_collections.warren.core.plugins.module_utils.host import units
 
 
 def main() -> None:
@@ -75,41 +74,19 @@ def main() -> None:
     names = module.params["names"]
     if module.params["daemon_reload"] and not module.check_mode:
         module.run_command(["systemctl", "daemon-reload"], check_rc=True)
-    units = unit_states(module, names)
-    enable = [name for name in names if units[name].get("UnitFileState") != "enabled"]
-    start = [name for name in names if units[name].get("ActiveState") not in RUNNING]
-    for name in (name for name in names if units[name].get("SubState") == "auto-restart"):
-        # A later task may repair the unit, so this is no failure.
-        module.warn(f"{name} has failed and is waiting for a restart; see journalctl -u {name}")
+    states = units.unit_states(module, names)
+    enable = [name for name in names if states[name].get("UnitFileState") != "enabled"]
+    start = [name for name in names if states[name].get("ActiveState") not in units.RUNNING]
+    for warning in units.warnings(states):
+        module.warn(warning)
     start = start if module.params["started"] else []
     if not module.check_mode:
         if enable:
             module.run_command(["systemctl", "--quiet", "enable", *enable], check_rc=True)
         for name in start:
-            start_unit(module, name)
+            if problem := units.failure(module, "start", name):
+                module.fail_json(msg=problem)
     module.exit_json(changed=bool(enable or start), enabled=enable, started=start)
-
-
-def unit_states(module: AnsibleModule, names: list[str]) -> dict[str, dict[str, str]]:
-    """Returns the state of each unit. systemctl prints one paragraph per unit, in the given
-    order.
-    """
-    properties = "--property=LoadState,ActiveState,SubState,UnitFileState"
-    _rc, output, _err = module.run_command(["systemctl", "show", properties, *names], check_rc=True)
-    paragraphs = output.strip().split("\n\n")
-    return {
-        name: dict(line.split("=", 1) for line in paragraph.splitlines())
-        for name, paragraph in zip(names, paragraphs)
-    }
-
-
-def start_unit(module: AnsibleModule, name: str) -> None:
-    code, _out, error = module.run_command(["systemctl", "start", name])
-    if code:
-        journal = ["journalctl", "--unit", name, "--lines=3", "--output=cat", "--no-pager"]
-        _rc, log_text, _err = module.run_command(journal)
-        reason = " / ".join(log_text.split("\n")).strip(" /") or error.strip()
-        module.fail_json(msg=f"{name} failed to start: {reason}")
 
 
 if __name__ == "__main__":

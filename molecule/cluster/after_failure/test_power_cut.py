@@ -83,7 +83,7 @@ def test_site_with_start_at_task_changes_nothing(
     )
 
     assert done.returncode == 0, done.stdout[-3000:]
-    assert "Install containerd" not in done.stdout
+    assert "Check that the host meets the node requirements" not in done.stdout
     assert changed_hosts(done.stdout) == {"m3": 0}
 
 

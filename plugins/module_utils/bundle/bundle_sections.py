@@ -80,6 +80,7 @@ class Builder:
     def _node_sections(self, releases: list[str]) -> list[Section]:
         agent, packages = Path(self.params["agent"]), sorted(self.params["packages"])
         wheels = bundle_wheels.requirements(agent), bundle_wheels.pinned(agent)
+        for_managers = bundle_wheels.manager_packages(agent)
         images = [{"name": self.params["pause_image"]}, *self.params["images"]]
         archives = [_archive_checksum(each["archive"]) for each in images if each.get("archive")]
         debian = [each for each in releases if each != PORTABLE]
@@ -89,7 +90,7 @@ class Builder:
             found.append(self._section(f"debs/{release}", build, packages, bundle_debs.BASE))
         for release in releases:
             build, python = partial(self._wheels, release), bundle_wheels.RELEASES[release]
-            found.append(self._section(f"wheels/{release}", build, *wheels, python))
+            found.append(self._section(f"wheels/{release}", build, *wheels, python, for_managers))
         sources = bundle_wheels.sources_digest(agent)
         return [
             *found,
@@ -127,7 +128,11 @@ class Builder:
         bundle_wheels.download(
             Path(self.params["agent"]), release, self.architecture, work, fetched
         )
-        return _publish(fetched, part, [f"wheels/{release}"])
+        entries = _publish(fetched, part, [f"wheels/{release}"])
+        for entry in entries.values():
+            if entry["package"] in bundle_wheels.manager_packages(Path(self.params["agent"])):
+                entry["managers_only"] = True
+        return entries
 
     def _agent(self, releases: list[str], part: Path) -> Files:
         work, built = _scratch(self.cache, "agent-sources"), _scratch(self.cache, "agent")

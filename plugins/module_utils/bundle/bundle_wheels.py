@@ -33,15 +33,29 @@ RELEASES = {"bookworm": ("3.11", 36), "trixie": ("3.13", 41), PORTABLE: ("3.13",
 # only as source distributions and are pure Python, so one wheel works for every release.
 PINNED = "pinned.txt"
 
+WORKER = "warren-cluster[worker]"
+
 EXCLUDED = re.compile(r"(^|/)(__pycache__|build|dist|[^/]*\.egg-info)(/|$)|\.pyc$|(^|/)\.")
 
 
 def requirements(agent: Path) -> list[str]:
     """Returns the daemons' dependencies from agent/pyproject.toml, plus pip for the hosts."""
-    project = tomllib.loads((agent / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    listed = [*project["dependencies"], *project["optional-dependencies"]["daemon"], "pip"]
+    project = _project(agent)
+    extras = project["optional-dependencies"]
+    listed = [*project["dependencies"], *extras.get("worker", ()), *extras["daemon"], "pip"]
     # pip evaluates markers for the control node, even when it downloads for another platform.
-    return [each for each in listed if "sys_platform == 'darwin'" not in each]
+    return [each for each in listed if each != WORKER and "sys_platform == 'darwin'" not in each]
+
+
+def manager_packages(agent: Path) -> list[str]:
+    """Returns the names of the packages that a worker does not need. Older agents have none."""
+    listed = _project(agent)["optional-dependencies"]["daemon"]
+    names = [re.split(r"[^\w.-]", each)[0] for each in listed if each != WORKER]
+    return names if WORKER in listed else []
+
+
+def _project(agent: Path) -> Any:
+    return tomllib.loads((agent / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 
 
 def sources(agent: Path) -> dict[str, str]:

@@ -3,8 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Gathers facts about the packages, units and files that the roles install, for `warren_preflight`.
 
-Each module invocation takes a quarter of a second on the host. These facts let the roles skip
-modules for packages and units that are up to date. Anything not listed here is always checked.
+These facts let a playbook skip a module for a package or a unit that is up to date.
 """
 
 from __future__ import annotations

@@ -20,6 +20,14 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
+from ansible_collections.warren.core.plugins.module_utils.host import (
+    runtimes,
+    selinux,
+    versioned_directories,
+)
+
+USERS = (runtimes.TABLE["portable"]["dns_user"], runtimes.TABLE["portable"]["edge_user"])
 DESCRIPTION = "runtime.json"
 """The file that is written last, and so marks a directory as complete."""
 INTERPRETER = re.compile(rb"/lib(64)?/ld-linux-[\w.-]+(?=\0)")
@@ -36,6 +44,37 @@ SELF_TESTS = (
 
 class InstallError(Exception):
     """Raised when the runtime cannot be installed. The message is a single user-facing line."""
+
+
+def desired(installed: dict[str, Any], offered: dict[str, Any], *, update: bool) -> dict[str, Any]:
+    """Returns the description of the runtime that the host should have."""
+    is_usable = installed.get("layout") == offered["layout"]
+    return installed if is_usable and not update else offered
+
+
+def install(description: dict[str, Any], archive: Path | None, entry: dict[str, Any]) -> str:
+    """Makes the runtime the current one, and returns a warning if it could not be labeled.
+
+    A complete directory is reused, because daemons may be running from it.
+    """
+    directory = Path(description["directory"])
+    with bundle_files.locked(versioned_directories.LOCK):
+        versioned_directories.prepare(runtimes.LINK)
+        present = runtimes.installed_portable(directory).get("id")
+        if present not in (None, description["id"]):
+            raise InstallError(
+                f"runtime {present} has the same directory as {description['id']}: drain the node, "
+                f"remove {directory}, and run the playbook again"
+            )
+        if archive and not present:
+            if problem := bundle_files.problem(archive.parent, archive.name, entry):
+                raise InstallError(problem)
+            create(archive, directory)
+        describe(directory, description)
+        warning = selinux.relabel([directory], recursive=True)
+        if runtimes.LINK.resolve() != directory.resolve():
+            versioned_directories.activate(runtimes.LINK, directory)
+    return warning
 
 
 def create(

@@ -1,19 +1,4 @@
 ---
-# The original value of each setting is saved for reset.yml. modprobe may fail, because a container cannot
-# load modules.
-- name: Apply kernel settings
-  ansible.builtin.shell:
-    cmd: |
-      /sbin/modprobe nf_conntrack
-      for setting in net/ipv4/ip_forward net/core/rmem_max net/netfilter/nf_conntrack_tcp_be_liberal; do
-        if [ -e /proc/sys/$setting ] && ! grep -qs "^$setting " /etc/warren/kernel-before; then
-          echo "$setting $(cat /proc/sys/$setting)" >> /etc/warren/kernel-before
-        fi
-      done
-      /usr/lib/systemd/systemd-sysctl /etc/sysctl.d/60-warren.conf
-  changed_when: true
-  when: not ansible_check_mode
-
 # Managers restart one at a time, and each rejoins before the next one stops, to preserve the quorum. The
 # leader restarts last, so that leadership changes only once.
 - name: Find the current leader
@@ -24,9 +9,7 @@
     ansible_python_interpreter: /opt/warren/venv/bin/python
   register: __agent_cluster
   failed_when: false
-  when:
-    - not ansible_check_mode
-    - __agent_restarts_manager
+  when: __agent_restarts_manager
   listen: Restart the manager
 
 - name: Record the managers that have not failed
@@ -40,7 +23,6 @@
   ansible.builtin.include_tasks: restart_manager.yml
   loop: ["{{ inventory_hostname }}"]
   when:
-    - not ansible_check_mode
     - __agent_restarts_manager
     - not __agent_is_leader
   listen: Restart the manager
@@ -49,7 +31,6 @@
   ansible.builtin.include_tasks: restart_manager.yml
   loop: ["{{ inventory_hostname }}"]
   when:
-    - not ansible_check_mode
     - __agent_restarts_manager
     - __agent_is_leader
   listen: Restart the manager
@@ -58,18 +39,13 @@
 - name: Restart the worker
   ansible.builtin.systemd_service:
     name: warren-worker.service
-    daemon_reload: true
     state: restarted
-  when:
-    - not ansible_check_mode
-    - ansible_facts.warren_host.member | length > 0
+  when: "'warren-worker.service' in __agent_outdated"
 
 # The relay runs only after an IPv6 client has connected. A reload keeps its open connections.
 - name: Reload the IPv6 relay
   ansible.builtin.command:
     argv: [systemctl, try-reload-or-restart, warren-relay.service]  # noqa: command-instead-of-module (it would start the unit)
   changed_when: true
-  when:
-    - not ansible_check_mode
-    - ansible_facts.warren_host.member | length > 0
+  when: "'warren-worker.service' in __agent_outdated"
   listen: Restart the worker

@@ -5,8 +5,7 @@
     that: __agent_managers_lost | length == 0
     fail_msg: >-
       the manager on {{ inventory_hostname }} was not restarted, because {{ __agent_managers_lost | join(', ') }}
-      failed or became unreachable; when all managers are healthy, run systemctl daemon-reload and systemctl restart
-      warren-manager warren-worker on {{ inventory_hostname }}, and run the playbook again
+      failed or became unreachable; when all managers are healthy, run the playbook again
     quiet: true
   vars:
     __agent_managers_lost: "{{ __agent_managers_before | difference(__agent_live_managers) | sort }}"
@@ -14,7 +13,6 @@
 - name: Restart warren-manager
   ansible.builtin.systemd_service:
     name: warren-manager.service
-    daemon_reload: true
     state: restarted
 
 # A locked manager could not decrypt secrets if it became the leader. This runs on the control node, because

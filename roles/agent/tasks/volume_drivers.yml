@@ -27,24 +27,21 @@
     __agent_needed_drivers: "{{ __agent_stale_drivers | intersect(__agent_host.volume_drivers.mounted) }}"
 
 # The marker is written first and removed last, so that an interrupted run leaves no driver without one.
-- name: Record which volume drivers Warren manages, and remove those that are no longer listed
-  warren.core.warren_files:
-    files: >-
-      {{ dict(__agent_drivers | map('regex_replace', '^(.+)$', __agent_drivers_dir ~ '/.\1.managed')
-              | product(['Installed by warren_volume_drivers.' ~ __agent_newline])) }}
-    absent: >-
-      {{ __agent_stale_drivers | map('regex_replace', '^', __agent_drivers_dir ~ '/') | list
-         + __agent_stale_drivers | map('regex_replace', '^(.+)$', __agent_drivers_dir ~ '/.\1.managed') | list }}
+- name: Describe the volume drivers to install and to remove
+  warren.core.warren_component:
+    name: volume drivers
+    steps:
+      - file: "{{ __agent_drivers | map('regex_replace', '^(.+)$', __agent_driver_marker) | list }}"
+        content: "Installed by warren_volume_drivers.\n"
+      - copy: >-
+          {% set files = {} %}
+          {%- for name, driver in __agent_drivers.items() %}
+          {%- set src = driver.src | default(__agent_shipped_drivers_dir ~ '/' ~ name) %}
+          {%- set _ = files.update({__agent_drivers_dir ~ '/' ~ name: src}) %}
+          {%- endfor %}{{ files }}
+        mode: "0755"
+      - absent: "{{ __agent_stale_drivers | map('regex_replace', '^', __agent_drivers_dir ~ '/') | list }}"
+      - absent: "{{ __agent_stale_drivers | map('regex_replace', '^(.+)$', __agent_driver_marker) | list }}"
   vars:
-    __agent_newline: "\n"
-
-- name: Install the volume drivers
-  ansible.builtin.copy:
-    src: "{{ item.value.src | default(__agent_shipped_drivers_dir ~ '/' ~ item.key) | expanduser | realpath }}"
-    dest: "{{ __agent_drivers_dir }}/{{ item.key }}"
-    owner: root
-    group: root
-    mode: "0755"
-  loop: "{{ __agent_drivers | dict2items }}"
-  loop_control:
-    label: "{{ item.key }}"
+    __agent_driver_marker: '{{ __agent_drivers_dir }}/.\1.managed'
+  register: __agent_drivers_component

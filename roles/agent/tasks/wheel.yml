@@ -11,15 +11,3 @@
     ansible_connection: warren.core.control_node
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   register: __agent_wheel
-
-- name: Create the directory for the wheel
-  ansible.builtin.file:
-    path: "{{ __agent_wheel_dir }}"
-    state: directory
-    mode: "0755"
-
-- name: Copy the agent's wheel to the host
-  ansible.builtin.copy:
-    src: "{{ __agent_wheel.path }}"
-    dest: "{{ __agent_wheel_dir }}/"
-    mode: "0644"

@@ -3,9 +3,6 @@
 - name: Record the architecture for which the host needs a portable runtime
   ansible.builtin.set_fact:
     __bundle_needed: "{{ ansible_facts.warren_host.architecture }}"
-  when:
-    - warren_bundle | length == 0
-    - ansible_facts.warren_host.runtime.name | default('') == 'portable'
 
 # A cache is not a change to the system, and check mode needs it to tell what would be installed.
 - name: Build the portable runtime on the control node (a minute the first time)

@@ -27,4 +27,5 @@
   when: warren_bundle | length > 0 and __bundle_refreshes_runtime
 
 - name: Build the bundle of the portable runtime
-  ansible.builtin.import_tasks: automatic.yml
+  ansible.builtin.include_tasks: automatic.yml
+  when: __bundle_is_automatic

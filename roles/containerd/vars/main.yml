@@ -23,17 +23,12 @@ __containerd_crun: >-
 __containerd_packages: >-
   {{ ['ca-certificates', 'containerd', 'containernetworking-plugins'] + (['crun'] if __containerd_crun else [])
      + (['catatonit'] if __containerd_builds_sandbox else []) }}
-# In check mode, a bare host has no containerd version, so the most common one is assumed.
-__containerd_version: >-
-  {{ (ansible_facts.warren_portable_runtime.versions | default({}) if __containerd_is_portable
-      else __containerd_installed.versions | default(__containerd_host.packages)).containerd | default('1.7') }}
 __containerd_has_images: "{{ warren_bundle | length > 0 or __containerd_is_portable }}"
 __containerd_builds_sandbox: "{{ not __containerd_has_images and not warren_containerd_sandbox_image }}"
 __containerd_imports_images: "{{ __containerd_has_images or __containerd_builds_sandbox }}"
 __containerd_sandbox_image: >-
   {{ warren_containerd_bundled_sandbox_image if __containerd_imports_images else warren_containerd_sandbox_image }}
-__containerd_in_use: >-
-  {{ __containerd_host.member is truthy and __containerd_runtime.containerd_unit in __containerd_host.running }}
+__containerd_python: [/usr/bin/python3, "{{ __containerd_runtime.python }}"]
 # The runtime wrapper that containerd runs for tasks with ulimits.
 __containerd_ulimits: /opt/warren/runc-with-ulimits
 # The wrapper that containerd runs instead of crun.

@@ -7,10 +7,9 @@
     foreign_firewalls: ignore
   when: __preflight_answer is not defined
 
-- name: Set up the DNS server
-  ansible.builtin.import_tasks: server.yml
-  when: __dns_enabled
+- name: Describe the DNS server
+  ansible.builtin.import_tasks: describe.yml
 
-- name: Configure the host's resolver
-  ansible.builtin.import_tasks: host.yml
-  when: __dns_enabled and warren_dns_host_resolver == 'auto'
+- name: Install the DNS server
+  warren.core.warren_install:
+    components: ["{{ __dns_component }}"]

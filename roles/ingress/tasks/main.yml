@@ -7,6 +7,9 @@
     foreign_firewalls: ignore
   when: __preflight_answer is not defined
 
+- name: Describe the ingress proxy
+  ansible.builtin.import_tasks: describe.yml
+
 - name: Install the ingress proxy
-  ansible.builtin.include_tasks: present.yml
-  when: __ingress_enabled
+  warren.core.warren_install:
+    components: ["{{ __ingress_component }}"]

@@ -34,6 +34,7 @@
       mesh_network: "{{ warren_cluster_mesh_network }}"
       task_networks: "{{ [warren_cluster_task_network] + __preflight_options.warren_cluster_extra_task_networks }}"
       zones: "{{ __preflight_options.warren_firewall_zones }}"
+    components: true
   register: __preflight_answer
 
 # Failures are ignored here, because other tasks handle an unreachable cluster.

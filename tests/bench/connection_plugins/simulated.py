@@ -55,7 +55,7 @@ class Connection(ConnectionBase):  # type: ignore[misc]
     def exec_command(
         self, cmd: str, in_data: bytes | None = None, sudoable: bool = True
     ) -> tuple[int, bytes, bytes]:
-        result: dict[str, Any] = {"changed": True, "versions": {"containerd": "1.7.24"}}
+        result: dict[str, Any] = {"changed": True, "changes": {}, "outdated": []}
         if b"modules.warren_preflight" in (in_data or b""):
             host = {**FACTS, "address": self._play_context.remote_addr}
             result = {"problems": [], "time": time.time(), "ansible_facts": {"warren_host": host}}

@@ -256,7 +256,7 @@ def test_check_mode_reports_that_a_new_wheel_restarts_the_agent(
 
     preview = cluster.play("site.yml", "--check", "--limit", "w1", warren_bundle=old_bundle)
 
-    assert re.search(r"Install the agent package\] \*+\nchanged: \[w1\]", preview)
+    assert "agent: agent package, restart warren-worker.service" in preview
 
 
 def test_the_nodes_serve_again_after_a_power_cut(cluster: Cluster) -> None:

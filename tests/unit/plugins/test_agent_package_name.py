@@ -3,7 +3,9 @@
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.modules.warren_venv import resolve_package_name
+from ansible_collections.warren.core.plugins.module_utils.host.environments import (
+    resolve_package_name,
+)
 
 
 @pytest.mark.parametrize(

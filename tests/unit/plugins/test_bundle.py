@@ -8,18 +8,16 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.warren.core.plugins.action import (
-    warren_bundle_part as sender,
-)
 from ansible_collections.warren.core.plugins.module_utils import architectures
 from ansible_collections.warren.core.plugins.module_utils.bundle import (
     bundle_files,
     bundle_images,
+    bundle_parts,
     bundle_wheels,
 )
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_sections import Section
-from ansible_collections.warren.core.plugins.modules import warren_bundle, warren_bundle_part
+from ansible_collections.warren.core.plugins.modules import warren_bundle
 
 WHEEL = "wheels/trixie/a-1-py3-none-any.whl"
 DEB = "debs/bookworm/b_1_all.deb"
@@ -51,7 +49,7 @@ def test_a_host_is_sent_files_with_names_of_any_length(tmp_path: Path) -> None:
     (tmp_path / name).write_bytes(b"wheel")
 
     with (tmp_path / "part.tar").open("wb") as part:
-        sender.pack(tmp_path, [name], part)
+        bundle_parts.pack(tmp_path, [name], part)
 
     with tarfile.open(tmp_path / "part.tar") as sent:
         assert sent.getnames() == [name]
@@ -232,13 +230,13 @@ def test_a_host_deletes_only_the_files_that_it_was_sent(
     def send(release: str, *names: str) -> None:
         part = bundle_files.part(bundle_files.load_manifest(bundle), release)
         with archive.open("wb") as file:
-            sender.pack(bundle, list(names), file)
-        warren_bundle_part.receive(host, {**part, "architecture": own}, archive)
+            bundle_parts.pack(bundle, list(names), file)
+        bundle_parts.receive(host, {**part, "architecture": own}, archive)
 
     (bundle / DEB).write_text("damaged on the way")
     with pytest.raises(BundleError):
         send("bookworm", DEB)
-    interrupted = warren_bundle_part.local_state(host)
+    interrupted = bundle_parts.local_state(host)
     send("trixie", WHEEL)
 
     assert (interrupted["digest"], any(interrupted["files"].values())) == ("", False)

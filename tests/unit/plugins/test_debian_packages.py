@@ -12,8 +12,7 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils.host import apt, dpkg
-from ansible_collections.warren.core.plugins.modules import warren_packages
+from ansible_collections.warren.core.plugins.module_utils.host import apt, dpkg, packages
 
 DOCKER = """\
 Package: containerd.io
@@ -95,7 +94,7 @@ def test_an_optional_package_that_cannot_be_installed_causes_a_warning(
 ) -> None:
     warnings: list[str] = []
 
-    changed = warren_packages.install_with_fallback(
+    changed = packages.install_with_fallback(
         ["tini", extra], {extra: "no proxies"}, partial(planned, host), warnings.append
     )
 
@@ -105,7 +104,7 @@ def test_an_optional_package_that_cannot_be_installed_causes_a_warning(
 
 
 def test_an_optional_package_is_installed_with_the_others(host: apt.Apt) -> None:
-    changed = warren_packages.install_with_fallback(
+    changed = packages.install_with_fallback(
         ["tini"], {"tini": ""}, partial(planned, host), pytest.fail
     )
 
@@ -114,7 +113,7 @@ def test_an_optional_package_is_installed_with_the_others(host: apt.Apt) -> None
 
 def test_a_missing_required_package_fails_without_blaming_an_optional_one(host: apt.Apt) -> None:
     with pytest.raises(apt.AptError, match="nftables"):
-        warren_packages.install_with_fallback(
+        packages.install_with_fallback(
             ["nftables", "tini"], {"tini": ""}, partial(planned, host), pytest.fail
         )
 
@@ -128,7 +127,7 @@ def test_a_held_or_provided_package_counts_as_installed() -> None:
     names = ["containerd", "unbound", "conntrack", "kmod", "iproute2", "tini"]
     newer = {"containerd": "2.0", "unbound": "1.26", "iproute2": "6.15"}
 
-    wanted = warren_packages.missing(names, there, newer)
+    wanted = packages.missing(names, there, newer)
 
     assert wanted == ["conntrack", "kmod", "iproute2", "tini"]
     assert {name: each.version for name, each in dpkg.find(names, there).items()} == {

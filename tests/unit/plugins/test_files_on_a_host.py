@@ -4,7 +4,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.modules import warren_files
+from ansible_collections.warren.core.plugins.module_utils.host import managed_files
 
 MARK = "# Ours"
 
@@ -14,10 +14,10 @@ def test_a_preexisting_file_is_restored(tmp_path: Path) -> None:
     path.write_text("theirs")
     for content in ("ours", "ours, later"):
         wanted = {"files": {str(path): content}, "backup": True, "mode": "0644"}
-        assert list(warren_files.write_files(wanted, act=True)) != []
+        assert list(managed_files.write_files(wanted, act=True)) != []
 
-    first = list(warren_files.restore_files([str(path), str(tmp_path / "other")], act=True))
-    second = list(warren_files.restore_files([str(path)], act=True))
+    first = list(managed_files.restore_files([str(path), str(tmp_path / "other")], act=True))
+    second = list(managed_files.restore_files([str(path)], act=True))
 
     assert (first, second) == ([(str(path), "ours, later", "theirs")], [])
     assert {each.name: each.read_text() for each in tmp_path.iterdir()} == {"config.toml": "theirs"}
@@ -30,17 +30,16 @@ def test_a_file_that_fails_validation_is_not_written(tmp_path: Path) -> None:
     check = f"{sys.executable} -c 'import pathlib, sys; {load}' %s"
 
     refusals = [
-        warren_files.validation_error(path, content, command)
+        managed_files.validation_error(path, content, command)
         for content, command in (
             ('log_level = "debug"  # 🐇\n', check),
             ('log_level = "info\n', check),
             ('log_levle = "info"\n', check),
             ("anything", "no-such-program %s"),
-            (None, check),
         )
     ]
 
-    assert [bool(refusal) for refusal in refusals] == [False, True, True, False, False]
+    assert [bool(refusal) for refusal in refusals] == [False, True, True, False]
     assert "warren.toml: log_levle: unknown key" in refusals[2]
     assert [each.name for each in tmp_path.iterdir()] == ["warren.toml"]
 
@@ -58,8 +57,8 @@ def test_a_file_that_is_no_longer_managed_is_removed(tmp_path: Path) -> None:
         "swept": swept,
     }
 
-    foreseen = list(warren_files.remove_paths(wanted, act=False))
-    done = list(warren_files.remove_paths(wanted, act=True))
+    foreseen = list(managed_files.remove_paths(wanted, act=False))
+    done = list(managed_files.remove_paths(wanted, act=True))
 
     assert foreseen == done == [(str(tmp_path / "gone/hosts.toml"), "present\n", "absent\n")]
     assert sorted(each.name for each in tmp_path.iterdir()) == ["kept", "theirs"]
@@ -90,11 +89,11 @@ def test_a_linked_or_mounted_directory_is_emptied_but_not_removed(
     gone: list[str],
     left: list[str],
 ) -> None:
-    monkeypatch.setattr(warren_files, "mount_points", lambda: [str(disk)])
+    monkeypatch.setattr(managed_files, "mount_points", lambda: [str(disk)])
     wanted = {"absent": [str(disk.with_name(name))], "follow": follow, "swept": None}
 
-    first = [path for path, _, _ in warren_files.remove_paths(wanted, act=True)]
-    second = list(warren_files.remove_paths(wanted, act=True))
+    first = [path for path, _, _ in managed_files.remove_paths(wanted, act=True)]
+    second = list(managed_files.remove_paths(wanted, act=True))
 
     assert first == [str(disk.parent / each) for each in gone]
     assert second == []
@@ -106,9 +105,9 @@ def test_a_linked_file_is_replaced_and_kept(disk: Path) -> None:
     link.symlink_to("disk/key")
     wanted = {"files": {str(link): "ours"}, "backup": True, "mode": "0644"}
 
-    assert list(warren_files.write_files(wanted, act=True)) == [(str(link), "", "ours")]
+    assert list(managed_files.write_files(wanted, act=True)) == [(str(link), "", "ours")]
 
-    assert warren_files.backup_path(link).read_text() == (disk / "key").read_text() == "secret"
+    assert managed_files.backup_path(link).read_text() == (disk / "key").read_text() == "secret"
     assert link.read_text() == "ours"
 
 
@@ -124,7 +123,7 @@ def test_a_kept_directory_survives_the_removal_of_what_contains_it(disk: Path) -
         "swept": None,
     }
 
-    list(warren_files.remove_paths(wanted, act=True))
+    list(managed_files.remove_paths(wanted, act=True))
 
     left = sorted(str(each.relative_to(disk)) for each in disk.rglob("*"))
     assert left == ["data", "data/volumes", "data/volumes/rows"]
@@ -136,11 +135,11 @@ def test_nothing_is_removed_from_a_tree_with_another_file_system_in_it(
 ) -> None:
     (disk / "share").mkdir()
     (disk / "share/theirs").write_text("")
-    monkeypatch.setattr(warren_files, "mount_points", lambda: [str(disk / "share")])
+    monkeypatch.setattr(managed_files, "mount_points", lambda: [str(disk / "share")])
     wanted = {"absent": [str(disk.with_name(name))], "follow": True, "swept": None}
 
     with pytest.raises(OSError, match=f"{disk}/share is a mount point"):
-        list(warren_files.remove_paths(wanted, act=True))
+        list(managed_files.remove_paths(wanted, act=True))
 
     assert sorted(each.name for each in disk.rglob("*")) == ["key", "share", "theirs"]
 
@@ -151,11 +150,11 @@ def test_only_an_empty_plain_directory_counts_as_empty(tmp_path, monkeypatch, ac
         (tmp_path / name).mkdir(parents=True)
     (tmp_path / "link").symlink_to("target")
     (tmp_path / "file").touch()
-    monkeypatch.setattr(warren_files, "mount_points", lambda: [str(tmp_path / "mounted")])
+    monkeypatch.setattr(managed_files, "mount_points", lambda: [str(tmp_path / "mounted")])
     before = set(tmp_path.rglob("*"))
     names = [str(tmp_path / name) for name in ("empty", "mounted", "used", "link", "file", "gone")]
 
-    changes = list(warren_files.remove_directories(names, act=act))
+    changes = list(managed_files.remove_directories(names, act=act))
 
     assert [change[0] for change in changes] == [str(tmp_path / "empty")]
     assert before - set(tmp_path.rglob("*")) == ({tmp_path / "empty"} if act else set())
@@ -165,10 +164,10 @@ def test_only_an_empty_plain_directory_counts_as_empty(tmp_path, monkeypatch, ac
 def test_only_check_mode_ignores_a_mount_and_only_on_request(
     tmp_path, monkeypatch, act, is_assumed
 ):
-    monkeypatch.setattr(warren_files, "mount_points", lambda: [str(tmp_path / "shm")])
+    monkeypatch.setattr(managed_files, "mount_points", lambda: [str(tmp_path / "shm")])
     params = {"absent": [str(tmp_path)], "follow": False}
     assumed = {**params, "assume_unmounted": [str(tmp_path)]}
 
-    assert warren_files.removable_paths(assumed, act=False) == [tmp_path]
+    assert managed_files.removable_paths(assumed, act=False) == [tmp_path]
     with pytest.raises(OSError, match="shm is a mount point"):
-        warren_files.removable_paths(assumed if is_assumed else params, act=act)
+        managed_files.removable_paths(assumed if is_assumed else params, act=act)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_wheels
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import BundleError
-from ansible_collections.warren.core.plugins.modules import warren_venv
+from ansible_collections.warren.core.plugins.module_utils.host import environments
 from warren.store.raft import reactor
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -22,7 +22,7 @@ def test_the_pin_has_a_hash_and_matches_the_version_of_the_engine() -> None:
 
     (pin,) = pins
     assert re.fullmatch(rf"pysyncobj=={reactor.PINNED} --hash=sha256:[0-9a-f]{{64}}", pin)
-    assert f"pysyncobj=={reactor.PINNED}" in project["optional-dependencies"]["daemon"]
+    assert f"pysyncobj=={reactor.PINNED}" in project["optional-dependencies"]["worker"]
 
 
 def test_nothing_else_installs_it_without_its_hash() -> None:
@@ -50,13 +50,13 @@ def test_a_host_installs_the_pinned_packages_by_their_hashes_first(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     ran: list[list[str]] = []
-    monkeypatch.setattr(warren_venv, "_run", lambda argv, **_: ran.append(argv))
+    monkeypatch.setattr(environments, "_run", lambda argv, *_: ran.append(argv))
     environment = tmp_path / "venv"
     environment.mkdir()
-    monkeypatch.setattr(warren_venv.shutil, "rmtree", lambda *_, **__: None)
+    monkeypatch.setattr(environments.shutil, "rmtree", lambda *_, **__: None)
 
-    warren_venv.create_environment(
-        environment, warren_venv.Recipe("warren-cluster[daemon]", pinned="a==1 --hash=sha256:00")
+    environments.create_environment(
+        environment, environments.Recipe("warren-cluster[daemon]", pinned="a==1 --hash=sha256:00")
     )
 
     python = str(environment / "bin" / "python")

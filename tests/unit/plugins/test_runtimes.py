@@ -7,7 +7,6 @@ import pytest
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_runtime
 from ansible_collections.warren.core.plugins.module_utils.bundle.debian_archive import Package
 from ansible_collections.warren.core.plugins.module_utils.host import portable_runtime, runtimes
-from ansible_collections.warren.core.plugins.modules import warren_runtime
 
 RELEASES = ("bookworm", "trixie")
 DEBIAN = {"distribution": "debian", "release": "trixie", "name": "Debian 13", "member": {}}
@@ -66,7 +65,7 @@ def test_both_runtimes_define_the_same_paths():
 def test_a_usable_runtime_is_replaced_only_on_request(installed, update, expected):
     offered = {"id": "new", "layout": 2}
 
-    assert warren_runtime.desired(installed, offered, update=update)["id"] == expected
+    assert portable_runtime.desired(installed, offered, update=update)["id"] == expected
 
 
 @pytest.mark.parametrize("triplet", bundle_runtime.TRIPLETS.values())

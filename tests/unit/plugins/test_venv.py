@@ -4,8 +4,10 @@ import os
 from pathlib import Path
 
 import pytest
-from ansible_collections.warren.core.plugins.module_utils.host import versioned_directories
-from ansible_collections.warren.core.plugins.modules import warren_venv
+from ansible_collections.warren.core.plugins.module_utils.host import (
+    environments,
+    versioned_directories,
+)
 
 
 @pytest.fixture
@@ -18,7 +20,7 @@ def opt(tmp_path: Path) -> Path:
 
 def an_environment(directory: Path, name: str) -> Path:
     (directory / name).mkdir()
-    (directory / name / warren_venv.COMPLETE).touch()
+    (directory / name / environments.COMPLETE).touch()
     return directory / name
 
 
@@ -28,9 +30,9 @@ def test_the_current_environment_is_recognized_through_a_link(opt: Path) -> None
 
     versioned_directories.activate(link, current)
 
-    assert warren_venv.is_current(link, current)
-    assert not warren_venv.is_current(link, other)
-    assert not warren_venv.is_current(link, opt / "venv-3")
+    assert environments.is_current(link, current)
+    assert not environments.is_current(link, other)
+    assert not environments.is_current(link, opt / "venv-3")
 
 
 def test_the_previous_environment_is_kept_for_running_daemons(opt: Path) -> None:
@@ -48,9 +50,9 @@ def test_other_users_can_run_the_environment_whatever_the_umask_is(tmp_path: Pat
     before = os.umask(0o077)
 
     try:
-        with pytest.raises(warren_venv.InstallError):  # The wheel of pip is empty.
-            warren_venv.create_environment(
-                environment, warren_venv.Recipe("warren-cluster", tmp_path)
+        with pytest.raises(environments.InstallError):  # The wheel of pip is empty.
+            environments.create_environment(
+                environment, environments.Recipe("warren-cluster", tmp_path)
             )
     finally:
         os.umask(before)

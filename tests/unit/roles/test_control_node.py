@@ -23,7 +23,7 @@ WITHOUT_CONNECTION = {
         *("assert", "debug", "fail", "meta", "set_fact", "set_stats"),
         *("import_playbook", "import_role", "import_tasks", "include_role", "include_tasks"),
     )
-}
+} | {"warren.core.warren_component"}
 """The modules that Ansible runs without a connection."""
 
 
@@ -69,7 +69,8 @@ def wrong(place: Place) -> bool:
 @pytest.mark.parametrize("path", FILES, ids=lambda path: str(path.relative_to(ROOT)))
 def test_control_node_tasks_set_their_connection(path: Path) -> None:
     # Task files next to playbooks are included by plays that run on the control node.
-    start = Place(host="localhost" if "playbooks" in path.parts else "")
+    is_local = "playbooks" in path.parts and path.name != "install.yml"
+    start = Place(host="localhost" if is_local else "")
 
     found = [
         f"{' / '.join(place.names)}: {module}"

@@ -23,14 +23,19 @@ def rendered(template: str, **variables: Any) -> dict[str, Any]:
 def test_the_agent_configuration_escapes_any_text() -> None:
     found = rendered(
         "agent/templates/warren.toml.j2",
-        __agent_config={"log_level": "info", "bind_paths": [ODD], "dns": True},
+        __agent_config={"advertise_address": "10.0.0.1", "dns": True},
         __agent_is_portable=False,
-        __agent_optional_config={},
-        __agent_answers={"warren_agent_config": {"state_dir": f"{ODD}\x7f\n"}},
+        __agent_answered=["bind_paths"],
+        __agent_answers={
+            "warren_bind_paths": [ODD],
+            "warren_allow_node_ports": [],
+            "warren_agent_config": {"state_dir": f"{ODD}\x7f\n"},
+        },
+        warren_public_address="",
     )
 
     assert found == {
-        "log_level": "info",
+        "advertise_address": "10.0.0.1",
         "bind_paths": [ODD],
         "dns": True,
         "state_dir": f"{ODD}\x7f\n",
@@ -42,7 +47,6 @@ def test_the_containerd_configuration_escapes_any_text() -> None:
         "containerd/templates/config.toml.j2",
         __containerd_host={"cgroup": "v2", "cap_sys_resource": True, "containerd": {"root": ODD}},
         __containerd_runtime=runtimes.TABLE["system"],
-        __containerd_version="1.7.24",
         __containerd_crun=True,
         __containerd_sandbox_image=ODD,
         __containerd_cni_dir="/etc/cni/warren",
