@@ -5,6 +5,7 @@ target is missed.
 """
 
 import argparse
+import collections
 import contextlib
 import dataclasses
 import json
@@ -19,15 +20,18 @@ import time
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from tests.bench.processes import Process
 from tests.harness.fleet import cgroups
 from tests.harness.fleet.errors import FleetError
 from tests.harness.fleet.host import on_network_of
 from tests.hosts.example import archive, cluster, network
-from tests.hosts.example.network import HOME, PUBLIC, SITE, VISITOR
+from tests.hosts.example.network import EDGE, HOME, PUBLIC, SITE, VISITOR
 
 MB = 1_000_000
 CONNECTIONS = 10_000
 ORDINARY_CONNECTIONS = 64
+PROGRAMS = ("haproxy", "wireguard-go", "hello")
+"""The programs on the hosts that a request can pass."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,15 +64,20 @@ class Client:
     prefix: Sequence[str]
     url: str
 
-    def rate(self, seconds: int) -> float:
-        """Returns the successful requests per second."""
+    def load(self, seconds: int) -> tuple[float, str]:
+        """Returns the successful requests per second, and each program's CPU time for one."""
+        before = cpu_seconds()
         options = ("--threads=1", f"--connections={ORDINARY_CONNECTIONS}", f"--duration={seconds}")
         report = cluster.run(*self.prefix, "wrk", *options, self.url)
         total, rate, failed = (
             float(match[1]) if (match := re.search(pattern, report)) else 0
             for pattern in (r"(\d+) requests in", r"Requests/sec: +(\S+)", r"3xx responses: (\d+)")
         )
-        return rate * (total - failed) / total if total else 0
+        if not total:
+            return 0, ""
+        costs = {name: used / total * 1e6 for name, used in (cpu_seconds() - before).most_common()}
+        text = ", ".join(f"{name} {cost:.0f}" for name, cost in costs.items() if cost >= 1)
+        return rate * (total - failed) / total, text
 
     def served(self) -> int:
         program = (sys.executable, "-m", "tests.bench.example_connections")
@@ -95,7 +104,7 @@ def without_warren(program: Path, seconds: int) -> Iterator[Result]:
     with subprocess.Popen([*client.prefix, program], stdout=subprocess.PIPE) as server:
         try:
             server.stdout.readline()  # It is listening.
-            yield RATE, "without Warren, loopback", client.rate(seconds)
+            yield RATE, "without Warren, loopback", client.load(seconds)[0]
             yield MEMORY, "without Warren", peak_memory(server.pid) / MB
             yield SERVED, "without Warren, loopback", client.served()
         finally:
@@ -112,7 +121,9 @@ def with_warren(replicas: int, vip: str, seconds: int) -> Iterator[Result]:
     yield START, f"{title}, command to first response through the edge", start(replicas)
     scale(replicas)
     for path, client in clients.items():
-        yield RATE, f"{title}, {path}", client.rate(seconds)
+        rate, costs = client.load(seconds)
+        yield RATE, f"{title}, {path}", rate
+        print(row("CPU per request, µs", costs, "", "", ""), flush=True)
     yield MEMORY, f"{title}, all together", sum(map(peak_memory, task_processes(replicas))) / MB
     for path, client in clients.items():
         yield SERVED, f"{title}, {path}", client.served()
@@ -139,6 +150,17 @@ def task_processes(replicas: int) -> list[int]:
     if len(found) != replicas:
         raise FleetError(f"w1 runs {len(found)} processes of hello instead of {replicas}")
     return found
+
+
+def cpu_seconds() -> collections.Counter[str]:
+    """Returns the CPU time of `PROGRAMS` on both hosts, and of this process's runs of wrk."""
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
+    used = collections.Counter({"wrk": children.ru_utime + children.ru_stime})
+    for process in (*cgroups.processes(EDGE.cgroup), *cgroups.processes(HOME.cgroup)):
+        with contextlib.suppress(OSError):  # The process has exited.
+            if (name := Path(f"/proc/{process}/comm").read_text().strip()) in PROGRAMS:
+                used[name] += Process(pid=process).seconds
+    return used
 
 
 def peak_memory(process: int) -> int:
