@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from warren.drivers.host import commands, fallbacks, netlink_dumps
 from warren.drivers.host.pyroute2_parts import NLM_F_ACK, NLM_F_DUMP, NetlinkError
 
-VALID_SECONDS = 60.0
+VALID_SECONDS = 600.0
 """The age at which a result expires, for the changes that are no transaction. For example, the
 kernel removes a table together with the process that owns it.
 """
