@@ -1,6 +1,6 @@
 ---
 minor_changes:
-  - An idle worker uses less than half the CPU time. It runs ``nft``, reads files and asks containerd for its
+  - An idle worker uses about half the CPU time. It runs ``nft``, reads files and asks containerd for its
     configuration only after they have changed, and repairs drift as quickly as before.
 security_fixes:
   - The worker restores its firewall, node protection and load balancing rules after ``nft flush table`` or
