@@ -14,7 +14,8 @@
 - name: Unmask and disable the distribution's HAProxy unit
   ansible.builtin.shell:
     cmd: |
-      [ -e /etc/systemd/system/warren-edge.service ] || [ -e /opt/warren/venv ] || exit 0
+      [ -e /etc/systemd/system/warren-edge.service ] || [ -e /opt/warren/venv ] ||
+        [ -e /opt/warren/components.json ] || exit 0
       if [ "$(readlink {{ __ingress_package_unit }})" = /dev/null ]; then
         rm {{ __ingress_package_unit }}
         systemctl daemon-reload

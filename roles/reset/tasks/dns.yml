@@ -40,8 +40,10 @@
 - name: Unmask and disable the distribution's unbound unit
   ansible.builtin.shell:
     cmd: |
-      if [ -e /etc/systemd/system/warren-dns.service ] &&
-        [ "$(readlink /etc/systemd/system/unbound.service)" = /dev/null ]; then
+      # If the installation failed before it wrote the unit, its record shows that it began.
+      [ -e /etc/systemd/system/warren-dns.service ] ||
+        grep -qs '"dns", "daemon-reload"' /opt/warren/components.json || exit 0
+      if [ "$(readlink /etc/systemd/system/unbound.service)" = /dev/null ]; then
         rm /etc/systemd/system/unbound.service
         systemctl daemon-reload
         systemctl --quiet disable unbound.service &&
