@@ -30,6 +30,7 @@ MODULES = (
     *(f"tests/simulation/raft/{name}.py" for name in WORLD),
 )
 REPLACE = """
+from dataclasses import dataclass as dataclass
 from typing import Any, TypeVar, cast
 
 T = TypeVar("T")

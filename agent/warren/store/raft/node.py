@@ -9,7 +9,6 @@ code with virtual ones.
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
-from itertools import repeat
 from typing import assert_never
 
 from warren.model.records import replace
@@ -163,7 +162,7 @@ class RaftNode:
     def known_version(self) -> int:
         """Returns the latest command set version that all members have reported in their Hello."""
         ids = self.log.configuration.ids  # A new member has none until the leader reaches it.
-        return min(map(self._versions.get, ids, repeat(1)), default=1)
+        return min((self._versions.get(node_id, 1) for node_id in ids), default=1)
 
     def hello(self) -> Hello:
         """Returns this member's Hello message."""
