@@ -6,7 +6,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+import os
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -57,7 +58,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if entry_point := self._task.args.get("validate"):
             self._validate(entry_point, variables)
         facts = variables["ansible_facts"]
-        describer = Describer(facts, *self._templar.evaluate_expression(SETTINGS))
+        bundle, directory = self._templar.evaluate_expression(SETTINGS)
+        describer = Describer(facts, bundle, directory, self._loader.get_real_file)
         try:
             steps = [
                 each
@@ -122,11 +124,14 @@ def selected(steps: Iterable[Mapping[str, Any]], inherited: Mapping[str, Any]) -
 class Describer:
     """Completes steps with the host's facts and with the files of the control node."""
 
-    def __init__(self, facts: Mapping[str, Any], bundle: str, bundle_directory: str) -> None:
+    def __init__(
+        self, facts: Mapping[str, Any], bundle: str, directory: str, decrypted: Callable[[str], str]
+    ) -> None:
+        self._decrypted = decrypted
         self._host = facts["warren_host"]
         self._is_portable = self._host["runtime"]["name"] == "portable"
         self._part = {
-            "source": bundle_directory if bundle or self._is_portable else "",
+            "source": directory if bundle or self._is_portable else "",
             "release": self._host["runtime"]["bundle_release"],
         }
         self.runtime = facts.get("warren_portable_runtime", {})
@@ -167,7 +172,7 @@ class Describer:
         return [step]
 
     def _from_bundle(self, step: Step) -> Step:
-        bundle = Path(step[step["kind"]]).expanduser()
+        bundle = Path(os.path.expandvars(step[step["kind"]])).expanduser()
         manifest = bundle_files.load_manifest(bundle)
         part = bundle_files.part(manifest, self._part["release"], self._host["architecture"])
         if step["kind"] == "bundle":
@@ -185,6 +190,6 @@ class Describer:
     def _offer(self, source: str) -> str:
         """Returns the checksum by which the host asks for a file of the control node."""
         path = Path(source).expanduser().resolve()
-        checksum = bundle_files.sha256(path)
+        checksum = bundle_files.sha256(Path(self._decrypted(str(path))))
         self.sources[checksum] = str(path)
         return checksum

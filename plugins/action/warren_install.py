@@ -45,7 +45,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         for name, files in needs.items():
             target = self._connection._shell.join_path(to, name)
             if name != PART:
-                self._transfer_file(sources[name], target)
+                self._transfer_file(self._loader.get_real_file(sources[name]), target)
                 continue
             with tempfile.NamedTemporaryFile(prefix="warren-part-", suffix=".tar") as archive:
                 bundle_parts.pack(Path(sources[name]), files, archive)
