@@ -101,7 +101,7 @@ def runtime(run: Run, step: Step) -> Iterator[Change]:
                 system_users.add_user(run.module, name)
     before, after = runtimes.installed_portable(), step["runtime"]
     if before != after:
-        yield "portable runtime", f"{before.get('id', 'absent')}\n", f"{after['id']}\n"
+        yield "portable runtime", before, after
         if run.act:
             archive = run.uploads / RUNTIME
             sent = archive if archive.exists() else None

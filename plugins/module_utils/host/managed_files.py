@@ -18,8 +18,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-Change = tuple[str, str, str]
-"""A changed path, with its content before and after the change."""
+Change = tuple[str, Any, Any]
+"""A changed path or other subject, with its text or its description before and after."""
 
 
 def missing_parents(names: list[str]) -> list[str]:
@@ -205,5 +205,5 @@ def remove_empty(directory: Path, *, within: Path) -> None:
         directory = directory.parent
 
 
-def build_diff(name: str, before: str, after: str) -> dict[str, str]:
+def build_diff(name: str, before: Any, after: Any) -> dict[str, Any]:
     return {"before": before, "after": after, "before_header": name, "after_header": name}
