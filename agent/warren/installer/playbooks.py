@@ -25,6 +25,7 @@ from warren.model.errors import FailedPrecondition
 COLLECTION = "warren.core"
 SITE = f"{COLLECTION}.site"
 _PROGRESS = "bundle: "
+_SYSTEM_CONFIG = "/etc/ansible/ansible.cfg"
 _COLLECTION = "ansible_collections/warren/core"
 _PYTHON_PATH = Path(warren.__file__).resolve().parent.parent
 INSTALL = "pipx install --include-deps git+https://github.com/cuemby/warren-ansible.git"
@@ -205,7 +206,7 @@ def run(
             project_dir=str(Path.cwd()),
             binary=ansible.program("ansible-playbook"),
             cmdline=shlex.join(arguments),
-            envvars=ansible.environment(),
+            envvars=ansible.environment() | _default_config(Path(work)),
             suppress_env_files=True,
             settings={"pexpect_timeout": 0.5, "suppress_output_file": True},
             fact_cache_type="memory",
@@ -218,6 +219,18 @@ def run(
     if runner.rc != 0:
         raise FailedPrecondition(state.problem())
     return state
+
+
+def _default_config(directory: Path) -> dict[str, str]:
+    """Returns the variable for a configuration file in `directory`, unless the user has a file.
+
+    Ansible has no variable for this setting. Its default polls with 10% of a CPU core.
+    """
+    own = (os.environ.get("ANSIBLE_CONFIG"), "ansible.cfg", "~/.ansible.cfg", _SYSTEM_CONFIG)
+    if any(each and Path(each).expanduser().exists() for each in own):
+        return {}
+    (directory / "ansible.cfg").write_text("[defaults]\ninternal_poll_interval = 0.005\n")
+    return {"ANSIBLE_CONFIG": str(directory / "ansible.cfg")}
 
 
 def error_line(output: str) -> str:

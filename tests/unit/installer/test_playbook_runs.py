@@ -56,6 +56,37 @@ def test_ctrl_c_stops_ansible_and_what_it_has_started(tmp_path: Path) -> None:
     assert ended == processes
 
 
+@pytest.mark.parametrize(("own", "interval"), [(False, "0.005"), (True, "0.001")])
+def test_ansible_polls_less_often_unless_the_user_has_a_configuration(
+    tmp_path, monkeypatch, own, interval
+):
+    monkeypatch.delenv("ANSIBLE_CONFIG", raising=False)
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    if own:
+        (tmp_path / ".ansible.cfg").touch()
+    site = """
+    - hosts: a
+      gather_facts: false
+      tasks: [debug: {msg: "{{ lookup('config', 'DEFAULT_INTERNAL_POLL_INTERVAL') | string }}"}]
+    """
+
+    run = playbooks.run(with_site_playbook(tmp_path, site), ARGUMENTS, io.StringIO(), lambda _: 0)
+
+    assert run.notes == [interval]
+
+
+def test_a_run_reports_the_progress_of_a_task_and_each_changed_component():
+    run = playbooks.Run()
+    task = {"host": "a", "play": "Install", "task": "Install all", "task_action": "warren_install"}
+
+    run.record({"event": "runner_on_start", "event_data": task})
+    run.record({"event": "verbose", "stdout": "bundle: fetched 10 of 61 packages"})
+    run.record({"event": "runner_on_ok", "event_data": {**task, "res": {"changes": {"dns": ""}}}})
+
+    assert (run.progress, run.changes) == ("fetched 10 of 61 packages", {"Install dns": ["a"]})
+
+
 def test_host_keys_stay_verified(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("ANSIBLE_HOST_KEY_CHECKING", raising=False)
 
