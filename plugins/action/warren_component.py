@@ -113,7 +113,7 @@ def selected(steps: Iterable[Mapping[str, Any]], inherited: Mapping[str, Any]) -
         if "steps" in step:
             yield from selected(step["steps"], own)
             continue
-        kind = next(iter(step))
+        kind = next(iter(step), "")
         if kind not in OPTIONS:
             raise AnsibleActionFail(f"steps: {kind} is not one of {', '.join(OPTIONS)}")
         if unknown := own.keys() - {kind, *OPTIONS[kind].split(), *components.FOLLOW_UPS}:

@@ -44,7 +44,7 @@ def _write_scripts(entry_points: Path, commands: Path) -> None:
     parser = configparser.ConfigParser(delimiters=["="], interpolation=None)
     parser.read(entry_points, encoding="utf-8")
     for name, target in parser.items("console_scripts") if "console_scripts" in parser else ():
-        module, _, function = target.split()[0].partition(":")
+        module, _colon, function = target.split()[0].partition(":")
         imported = function.partition(".")[0]
         text = _SCRIPT.format(
             python=commands / "python", module=module, imported=imported, function=function
