@@ -13,7 +13,10 @@ from typing import ClassVar
 from unittest.mock import AsyncMock
 
 import pytest
-from ansible_collections.warren.core.plugins.filter.registry_files import DIRECTORY, registry_files
+from ansible_collections.warren.core.plugins.module_utils.host.registries import (
+    DIRECTORY,
+    registry_files,
+)
 from warren.api import convert, warren_pb2
 from warren.core.specs.placeholders import NodeFacts
 from warren.drivers.files.task_files import HostTaskFiles
