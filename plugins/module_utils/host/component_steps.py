@@ -130,7 +130,8 @@ def _missing_files(step: Step) -> list[str]:
 def install_packages(run: Run, steps: Sequence[Step]) -> Iterator[tuple[Step, Change]]:
     """Installs the packages of all steps with one source in a single run of apt.
 
-    Only apt knows whether it will change a package, so these changes are yielded afterward.
+    Only apt knows whether it will change a package, so these changes are yielded afterward, also
+    those that it made before it failed.
     """
     directory, release = steps[0]["source"], steps[0]["release"]
     entries = run.bundled(directory, f"debs/{release}/") if directory else {}
@@ -140,6 +141,7 @@ def install_packages(run: Run, steps: Sequence[Step]) -> Iterator[tuple[Step, Ch
     for step in steps:
         for name in {*step["packages"]} & {*changed} if step.get("masked") else ():
             yield from ((step, change) for change in _mask(run, name))
+    before, failure = dpkg.find(changed, run.installed_packages), ""
     if changed and not (run.probing or (directory and run.part_is_pending)):
         required = {name for step in steps if "without" not in step for name in step["packages"]}
         optional = {
@@ -151,15 +153,19 @@ def install_packages(run: Run, steps: Sequence[Step]) -> Iterator[tuple[Step, Ch
         try:
             changed = packages.install_with_fallback(changed, optional, attempt, run.warn)
         except (apt.AptError, apt.RemovalRequired) as error:
-            raise StepError(f"packages {', '.join(changed)}: {error}") from None
-    before = dpkg.find(changed, run.installed_packages)
+            failure = f"packages {', '.join(changed)}: {error}"
     if changed and run.act:
         run.installed_packages = dpkg.packages()
+    if failure:
+        after = dpkg.find(changed, run.installed_packages)
+        changed = [name for name in after if after[name] != before.get(name)]
     for step in steps:
         for name in step["packages"]:
             if name in changed:
                 old = before[name].version if name in before else "absent"
                 yield step, (f"package {name}", f"{old}\n", f"{offered.get(name, 'present')}\n")
+    if failure:
+        raise StepError(failure)
 
 
 def _mask(run: Run, package: str) -> Iterator[Change]:

@@ -9,9 +9,11 @@ from ansible.module_utils.basic import AnsibleModule
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
 from ansible_collections.warren.core.plugins.module_utils.host import (
+    apt,
     component_record,
     components,
     dpkg,
+    packages,
 )
 from ansible_collections.warren.core.plugins.modules import warren_install
 
@@ -228,6 +230,28 @@ def test_a_file_is_validated_again_after_its_program_was_upgraded(host):
 
     assert not host.is_current(described)
     assert "validation failed" in host.install(described)["msg"]
+
+
+def test_a_package_that_apt_installed_before_it_failed_is_followed_up(host, monkeypatch):
+    def install(names, **_options):
+        host.packages[names[0]] = "1.0"
+        if names[1:]:
+            raise apt.AptError("the disk is full")
+        return names
+
+    monkeypatch.setattr(packages, "install", install)
+    (host.units / "edge.service").write_text("running")
+    step = {"kind": "packages", "source": "", "release": "trixie"}
+    described = {
+        "ingress": [{**step, "packages": ["haproxy"], "reload": "edge.service"}],
+        "dns": [{**step, "packages": ["unbound"]}],
+    }
+
+    failed = host.install(described)
+    assert (failed["msg"], host.calls()) == ("packages haproxy, unbound: the disk is full", [])
+    host.install(described)
+
+    assert host.calls() == ["reload-or-restart edge.service"]
 
 
 def test_the_host_asks_for_a_file_only_if_it_lacks_the_content(host, tmp_path):
