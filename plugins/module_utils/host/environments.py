@@ -48,7 +48,7 @@ class Recipe:
     checksums: Mapping[str, str] = field(default_factory=dict)
     """The SHA-256 of each wheel by its name, if `wheels` is part of a bundle."""
     manager_wheels: tuple[str, ...] = ()
-    """Those of the wheels that only a manager needs."""
+    """The names of the wheels that only a manager needs."""
     worker_only: bool = False
     variables: Mapping[str, str] = field(default_factory=dict)
     """The environment variables for Python and pip."""
