@@ -20,6 +20,7 @@ class Record:
 
     def __init__(self, *, writable: bool) -> None:
         self._writable = writable
+        self._expected: list[tuple[str, str, str]] = []
         try:
             stored = json.loads(PATH.read_text(encoding="utf-8"))
             self.applied: dict[str, Any] = dict(stored["applied"])
@@ -39,6 +40,12 @@ class Record:
             self._pending.append((component, verb, subject))
             self._save()
 
+    def expect(self, follow_ups: list[tuple[str, str, str]]) -> None:
+        """Sets the follow-ups that become pending if the run ends before the next call."""
+        if follow_ups != self._expected:
+            self._expected = follow_ups
+            self._save()
+
     def remove(self, verb: str, subject: str) -> None:
         """Records that a follow-up is done, for all components that asked for it."""
         self._pending = [each for each in self._pending if each[1:] != (verb, subject)]
@@ -54,5 +61,6 @@ class Record:
 
     def _save(self) -> None:
         if self._writable:
-            stored = {"applied": self.applied, "outdated": self.outdated, "pending": self._pending}
+            pending = self._pending + self._expected
+            stored = {"applied": self.applied, "outdated": self.outdated, "pending": pending}
             managed_files.write(PATH, json.dumps(stored).encode(), 0o600)

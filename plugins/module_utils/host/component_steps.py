@@ -127,11 +127,13 @@ def _missing_files(step: Step) -> list[str]:
     return bundle_parts.missing(Path(step["path"]), step["bundle"], manager=manager)
 
 
-def install_packages(run: Run, steps: Sequence[Step]) -> Iterator[tuple[Step, Change]]:
+def install_packages(
+    run: Run, steps: Sequence[Step], expect: Callable[[list[Step]], None]
+) -> Iterator[tuple[Step, Change]]:
     """Installs the packages of all steps with one source in a single run of apt.
 
-    Only apt knows whether it will change a package, so these changes are yielded afterward, also
-    those that it made before it failed.
+    Only apt knows whether it will change a package, so these changes are yielded afterward.
+    Before that, `expect` is called with the steps whose packages may change.
     """
     directory, release = steps[0]["source"], steps[0]["release"]
     entries = run.bundled(directory, f"debs/{release}/") if directory else {}
@@ -141,8 +143,9 @@ def install_packages(run: Run, steps: Sequence[Step]) -> Iterator[tuple[Step, Ch
     for step in steps:
         for name in {*step["packages"]} & {*changed} if step.get("masked") else ():
             yield from ((step, change) for change in _mask(run, name))
-    before, failure = dpkg.find(changed, run.installed_packages), ""
+    before = dpkg.find(changed, run.installed_packages)
     if changed and not (run.probing or (directory and run.part_is_pending)):
+        expect([step for step in steps if {*step["packages"]} & {*changed}])
         required = {name for step in steps if "without" not in step for name in step["packages"]}
         optional = {
             name: step["without"] for step in steps for name in {*step["packages"]} - required
@@ -153,19 +156,14 @@ def install_packages(run: Run, steps: Sequence[Step]) -> Iterator[tuple[Step, Ch
         try:
             changed = packages.install_with_fallback(changed, optional, attempt, run.warn)
         except (apt.AptError, apt.RemovalRequired) as error:
-            failure = f"packages {', '.join(changed)}: {error}"
+            raise StepError(f"packages {', '.join(changed)}: {error}") from None
     if changed and run.act:
         run.installed_packages = dpkg.packages()
-    if failure:
-        after = dpkg.find(changed, run.installed_packages)
-        changed = [name for name in after if after[name] != before.get(name)]
     for step in steps:
         for name in step["packages"]:
             if name in changed:
                 old = before[name].version if name in before else "absent"
                 yield step, (f"package {name}", f"{old}\n", f"{offered.get(name, 'present')}\n")
-    if failure:
-        raise StepError(failure)
 
 
 def _mask(run: Run, package: str) -> Iterator[Change]:

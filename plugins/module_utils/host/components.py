@@ -75,9 +75,8 @@ class Installation:
         for step, change in self._install():
             if change[0].startswith(UNIT_DIRECTORY):
                 self._record.add(step["of"], DAEMON_RELOAD, "")
-            for verb in filter(step.get, FOLLOW_UPS):
-                for subject in [step[verb]] if isinstance(step[verb], str) else step[verb]:
-                    self._record.add(step["of"], verb, subject)
+            for follow_up in _follow_ups(step):
+                self._record.add(*follow_up)
             yield step["of"], change
         yield from self._activate()
         for step in self._of_kind("images"):
@@ -109,13 +108,17 @@ class Installation:
             yield from _of(step, component_steps.bundle(run, step))
         for source in dict.fromkeys(step["source"] for step in self._of_kind("packages")):
             steps = [step for step in self._of_kind("packages") if step["source"] == source]
-            yield from component_steps.install_packages(run, steps)
+            yield from component_steps.install_packages(run, steps, self._expect)
+            self._expect([])
         for step in self._steps:
             if apply := component_steps.IN_ORDER.get(step["kind"]):
                 yield from _of(step, self._labeled(apply(run, step)))
             elif step["kind"] == "images" and run.act and self._runs_tasks(step["into"]):
                 # Containerd needs its sandbox image before the configuration names it.
                 yield from _of(step, component_steps.import_images(run, step))
+
+    def _expect(self, steps: list[Step]) -> None:
+        self._record.expect([each for step in steps for each in _follow_ups(step)])
 
     def _labeled(self, changes: Iterator[Change]) -> Iterator[Change]:
         """Gives the changed paths and their new directories their SELinux labels."""
@@ -190,6 +193,12 @@ class Installation:
     def _control(self, verb: str, unit: str) -> None:
         if self._run.act and (problem := units.failure(self._run.module, verb, unit)):
             raise StepError(problem)
+
+
+def _follow_ups(step: Step) -> Iterator[tuple[str, str, str]]:
+    for verb in filter(step.get, FOLLOW_UPS):
+        for subject in [step[verb]] if isinstance(step[verb], str) else step[verb]:
+            yield step["of"], verb, subject
 
 
 def _of(step: Step, changes: Iterable[Change]) -> Iterator[tuple[Step, Change]]:

@@ -254,6 +254,34 @@ def test_a_package_that_apt_installed_before_it_failed_is_followed_up(host, monk
     assert host.calls() == ["reload-or-restart edge.service"]
 
 
+def test_a_package_is_followed_up_after_the_module_was_killed_during_apt(host, monkeypatch):
+    def install(_names, **_options):
+        host.packages["haproxy"] = "1.0"
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(packages, "install", install)
+    (host.units / "edge.service").write_text("running")
+    step = {"kind": "packages", "source": "", "release": "trixie", "packages": ["haproxy"]}
+    described = {"ingress": [{**step, "reload": "edge.service"}]}
+
+    with pytest.raises(KeyboardInterrupt):
+        host.install(described)
+    host.install(described)
+
+    assert host.calls() == ["reload-or-restart edge.service"]
+
+
+def test_a_package_that_apt_leaves_as_it_is_is_not_followed_up(host, monkeypatch):
+    monkeypatch.setattr(packages, "install", lambda *_names, **_options: [])
+    (host.units / "edge.service").write_text("running")
+    step = {"kind": "packages", "source": "", "release": "trixie", "packages": ["haproxy"]}
+    described = {"ingress": [{**step, "reload": "edge.service"}]}
+
+    results = [host.install(described)["changed"] for _run in range(2)]
+
+    assert (results, host.calls()) == ([False, False], [])
+
+
 def test_the_host_asks_for_a_file_only_if_it_lacks_the_content(host, tmp_path):
     source, target = tmp_path / "driver", host.root / "drivers/nas"
     source.write_bytes(b"\x7fELF\xff")
