@@ -11,3 +11,4 @@ bugfixes:
   - Installation - if a run fails or is interrupted between a change and the restart that it requires, the next run
     does that restart. It used to report no change while the old program or configuration kept running.
   - Standalone mesh - the mesh daemon is restarted after the agent package has changed.
+  - Installation - while a manager is missing, ``site.yml`` no longer restarts a manager that the quorum depends on.

@@ -143,11 +143,9 @@ def test_batches_continue_only_without_hosts_that_never_responded(
     assert sorted(re.findall(r"upgraded (\w+)", played.output)) == upgraded.split(), played.output
 
 
-@pytest.mark.parametrize(("broken", "restarts"), [("", 3), ("m2 m3", 1)])
-def test_managers_restart_in_turn_until_one_fails(
-    playbook: Play, tmp_path: Path, broken: str, restarts: int
-) -> None:
-    log = tmp_path / "restarts"
+def restart_managers(playbook, tmp_path, broken="", **variables):
+    """Runs the handlers on m1, m2 and m3. Returns the run and the managers that it restarted."""
+    (log := tmp_path / "restarts").touch()
     systemctl = f"""
         [ $1 != show ] || printf 'LoadState=loaded\\nActiveState=active\\n'
         [ $1 = restart ] || exit 0
@@ -167,12 +165,58 @@ def test_managers_restart_in_turn_until_one_fails(
     hosts = inventory(tmp_path, warren_managers=dict.fromkeys(("m1", "m2", "m3"), LOCAL))
     facts = {
         "__agent_restarts_manager": True,
-        "__agent_is_leader": "{{ inventory_hostname == 'm1' }}",
+        "__agent_name": "{{ inventory_hostname }}",
+        "__agent_leader": "m1",
+        **variables,
     }
-
     played = playbook(str(tmp_path / "play.yml"), *hosts, "-e", json.dumps(facts), "-t", "untagged")
+    return played, log.read_text().split()
 
-    restarted = log.read_text().split()
+
+def test_a_manager_without_a_leader_restarts_first(playbook, tmp_path):
+    leader = "{{ '' if inventory_hostname == 'm3' else 'm1' }}"
+
+    played, restarted = restart_managers(playbook, tmp_path, __agent_leader=leader)
+
+    assert restarted == ["m3", "m2", "m1"], played.output
+
+
+@pytest.mark.parametrize(
+    ("engine", "others", "restarts"),
+    [
+        ("raft", "lost lost", 0),
+        ("raft", "lost", 0),
+        ("raft", "lost present", 3),
+        ("raft", "joining joining", 3),
+        ("etcd", "lost lost", 3),
+    ],
+)
+def test_no_manager_restarts_if_the_quorum_depends_on_it(
+    playbook, tmp_path, engine, others, restarts
+):
+    kinds = {
+        "present": {"reachable": True, "log": {"voter": True}},
+        "lost": {"reachable": False},
+        "joining": {"reachable": False, "log": {"voter": False}},
+    }
+    states = enumerate(["present"] * 3 + others.split(), start=1)
+    managers = [{"name": f"m{number}", **kinds[kind]} for number, kind in states]
+    answer = {"cluster": {"managers": managers, "store": {"engine": engine}}}
+
+    played, restarted = restart_managers(
+        playbook, tmp_path, __agent_quorum=answer, __agent_quorum_retries=0
+    )
+
+    assert len(restarted) == restarts, played.output
+    assert ("would lose its quorum while m4" in played.output) == (not restarts)
+
+
+@pytest.mark.parametrize(("broken", "restarts"), [("", 3), ("m2 m3", 1)])
+def test_managers_restart_in_turn_until_one_fails(
+    playbook: Play, tmp_path: Path, broken: str, restarts: int
+) -> None:
+    played, restarted = restart_managers(playbook, tmp_path, broken)
+
     assert (len(restarted), "m1" in restarted[:2]) == (restarts, False), played.output
     assert played.output.count(": Restart warren-manager]") == restarts
     assert (played.code, "on m1 was not restarted" in played.output) == (

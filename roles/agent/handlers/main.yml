@@ -1,6 +1,7 @@
 ---
-# Managers restart one at a time, and each rejoins before the next one stops, to preserve the quorum. The
-# leader restarts last, so that leadership changes only once.
+# Managers restart one at a time, and each rejoins before the next one stops, to preserve the quorum. Those
+# without a leader restart first, because the change may repair them. The leader restarts last, so that
+# leadership changes only once.
 - name: Find the current leader
   warren.core.warren_cluster_info:
     endpoints: [unix:///run/warren/warren.sock]
@@ -19,12 +20,20 @@
 
 # Ansible runs includes with different loop items one after another. With `throttle`, a host would not see that
 # the previous one has failed.
+- name: Restart the managers that have no leader
+  ansible.builtin.include_tasks: restart_manager.yml
+  loop: ["{{ inventory_hostname }}"]
+  when:
+    - __agent_restarts_manager
+    - __agent_leader == ''
+  listen: Restart the manager
+
 - name: Restart the followers
   ansible.builtin.include_tasks: restart_manager.yml
   loop: ["{{ inventory_hostname }}"]
   when:
     - __agent_restarts_manager
-    - not __agent_is_leader
+    - __agent_leader not in ['', __agent_name]
   listen: Restart the manager
 
 - name: Restart the leader
@@ -32,7 +41,7 @@
   loop: ["{{ inventory_hostname }}"]
   when:
     - __agent_restarts_manager
-    - __agent_is_leader
+    - __agent_leader == __agent_name
   listen: Restart the manager
 
 # Restarting the worker does not affect containers.

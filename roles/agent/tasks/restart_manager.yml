@@ -10,6 +10,43 @@
   vars:
     __agent_managers_lost: "{{ __agent_managers_before | difference(__agent_live_managers) | sort }}"
 
+# Without an answer, there is no quorum to lose, or this manager is not part of it. A cluster of one or two
+# managers loses its quorum at each restart, so only a missing manager prevents one.
+- name: Check that the quorum does not depend on this manager
+  vars:
+    __agent_now: "{{ (__agent_quorum | default({})).cluster | default({}) }}"
+    __agent_all: "{{ __agent_now.managers | default([]) }}"
+    __agent_voters: >-
+      {{ __agent_all | reject('in', __agent_all | selectattr('log', 'defined') | rejectattr('log.voter')) }}
+    __agent_missing: "{{ __agent_voters | rejectattr('reachable') | map(attribute='name') }}"
+    __agent_present: "{{ __agent_voters | selectattr('reachable') | map(attribute='name') }}"
+    __agent_is_needed: >-
+      {{ __agent_missing | length > 0 and __agent_name in __agent_present
+         and __agent_present | length == (1 if __agent_now.store.engine == 'etcd'
+                                          else __agent_voters | length // 2 + 1) }}
+  block:
+    - name: Wait until enough other managers are reachable
+      warren.core.warren_cluster_info:
+        endpoints: [unix:///run/warren/warren.sock]
+      vars:
+        ansible_python_interpreter: /opt/warren/venv/bin/python
+      register: __agent_quorum
+      until: not __agent_is_needed
+      retries: "{{ __agent_quorum_retries }}"
+      delay: 1
+      failed_when: false
+      ignore_errors: true  # noqa: ignore-errors (the next task explains a timeout)
+      when: __agent_leader != ''
+
+    - name: Require a quorum without this manager
+      ansible.builtin.assert:
+        that: not __agent_is_needed
+        fail_msg: >-
+          the manager on {{ inventory_hostname }} was not restarted, because the cluster would lose its quorum
+          while {{ __agent_missing | join(', ') }} cannot be reached; repair or remove the missing managers, and
+          run the playbook again
+        quiet: true
+
 - name: Restart warren-manager
   ansible.builtin.systemd_service:
     name: warren-manager.service

@@ -69,9 +69,9 @@ __agent_restarts: >-
   {{ (['Restart the manager'] if 'manager' in __agent_roles else [])
      + (['Restart the worker'] if __agent_roles else []) }}
 __agent_live_managers: "{{ groups['warren_managers'] | default([]) | intersect(ansible_play_hosts) }}"
-__agent_is_leader: >-
-  {{ (__agent_cluster.cluster | default({})).leader | default('')
-     == ansible_facts.warren_host.member.name }}
+__agent_name: "{{ ansible_facts.warren_host.member.name }}"
+__agent_leader: "{{ (__agent_cluster.cluster | default({})).leader | default('') }}"
+__agent_quorum_retries: 30
 # The directory name contains the wheel's digest, so that pip treats a changed wheel as a new package.
 __agent_wheel_on_host: "/opt/warren/agent-{{ __agent_wheel.digest }}/{{ __agent_wheel.path | basename }}"
 __agent_package: >-

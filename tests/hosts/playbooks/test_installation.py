@@ -105,3 +105,21 @@ def test_a_worker_gets_the_libraries_of_a_manager_when_it_is_promoted(cluster):
     cluster.ssh("w1", LIBRARIES)
     with cluster.client() as client:
         assert [each.reachable for each in client.get_cluster().managers] == [True] * 3
+
+
+def test_managers_restart_only_while_the_quorum_can_spare_them(cluster):
+    """The previous test has made all hosts managers."""
+
+    def invocations():
+        show = "systemctl show --value --property=InvocationID warren-manager"
+        return {cluster.ssh(host, show) for host in ("m1", "w1")}
+
+    before = invocations()
+    cluster.ssh("w2", "systemctl stop warren-manager")
+
+    refusal = cluster.refusal("site.yml", "--limit", "m1,w1", warren_agent_log_level="debug")
+    after_refusal = invocations()
+    cluster.play("site.yml", warren_agent_log_level="debug")
+
+    assert "would lose its quorum while w2 cannot be reached" in refusal
+    assert (after_refusal, invocations() & before) == (before, set())
