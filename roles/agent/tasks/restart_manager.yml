@@ -21,7 +21,7 @@
     __agent_missing: "{{ __agent_voters | rejectattr('reachable') | map(attribute='name') }}"
     __agent_present: "{{ __agent_voters | selectattr('reachable') | map(attribute='name') }}"
     __agent_is_needed: >-
-      {{ __agent_missing | length > 0 and __agent_name in __agent_present
+      {{ __agent_missing | length > 0 and __agent_name is in __agent_present
          and __agent_present | length == (1 if __agent_now.store.engine == 'etcd'
                                           else __agent_voters | length // 2 + 1) }}
   block:
