@@ -30,7 +30,7 @@ AGENT = ROOT / "agent"
 # These are the wheels of a bundle, except that a host builds the pinned packages from source.
 DOWNLOAD = """
 import pathlib, subprocess, sys, tempfile
-from ansible_collections.warren.core.plugins.module_utils import bundle_wheels
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_wheels
 
 agent, release, architecture, part = sys.argv[1:]
 target = pathlib.Path(part, "python")

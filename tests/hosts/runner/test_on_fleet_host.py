@@ -49,7 +49,7 @@ def copy_software(cluster, root):
     run(
         *(sys.executable, "-m", "pip", "download", "--only-binary=:all:", "--python-version=3.13"),
         *("--dest", str(root / "srv/wheels"), "--requirement", "meta/ee-requirements.txt"),
-        *("ansible-core", "setuptools"),
+        *("ansible-core", "cryptography<51", "setuptools"),
     )
 
 
