@@ -42,6 +42,13 @@ UNIT_DIRECTORY = "/etc/systemd/system"
 PART = "part.tar"
 RUNTIME = "runtime.tar.gz"
 APT_LOCK_TIMEOUT_S = 600
+WORKER_IMPORTS = (
+    "warren.worker.main",
+    "cryptography.hazmat.primitives.serialization",
+    "cryptography.x509",
+    "pyroute2",
+)
+"""The worker, and the libraries that it imports at its start. The import writes their bytecode."""
 
 
 class StepError(Exception):
@@ -185,7 +192,7 @@ def environment(run: Run, step: Step) -> Iterator[Change]:
         pinned=step["pinned"],
         python=step["python"],
         use_index=step["use_index"],
-        imports=("warren.worker.main", *([] if worker_only else ["warren.manager.main"])),
+        imports=(*WORKER_IMPORTS, *([] if worker_only else ["warren.manager.main"])),
         extra_packages=tuple(step["extra_packages"]),
         checksums={name: entry["sha256"] for name, entry in entries.items()},
         manager_wheels=for_managers,

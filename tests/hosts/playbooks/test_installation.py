@@ -45,6 +45,16 @@ def test_an_unchanged_host_runs_one_module(cluster):
     }
 
 
+def test_a_worker_does_not_compile_libraries_when_it_starts(cluster):
+    program = (
+        "import os, sys, warren.worker.main, warren.drivers.wireguard.interface, cryptography.x509;"
+        "files = [getattr(each, '__cached__', None) or '' for each in list(sys.modules.values())];"
+        "print([each for each in files if 'site-packages' in each and not os.path.exists(each)])"
+    )
+
+    assert cluster.ssh("w1", f'/opt/warren/venv/bin/python -B -c "{program}"') == "[]"
+
+
 def test_tags_select_the_drift_that_is_repaired(cluster):
     cluster.ssh("w1", f"echo '# drift' >> {DNS_UNIT}; rm /usr/local/bin/wrn")
     cluster.ssh("w1", "systemctl disable containerd")
