@@ -82,9 +82,9 @@ def test_site_installs_a_driver_whose_data_survives_a_move_and_a_reboot(
         attach_disk(host)
     worker = on_host("w1", "systemctl show -P MainPID warren-worker")
 
-    assert changes(drivers, "--check") == {"w1": 2, "w2": 2}
+    assert changes(drivers, "--check") == {"w1": 1, "w2": 1}
     assert on_host("w1", f"ls -A {DIRECTORY} 2> /dev/null || true") == ""
-    assert changes(drivers) == {"w1": 2, "w2": 2}
+    assert changes(drivers) == {"w1": 1, "w2": 1}
     assert changes(drivers) == {"w1": 0, "w2": 0}
     wait_available(client, "shared", *WORKERS)
     assert on_host("w1", "systemctl show -P MainPID warren-worker") == worker
