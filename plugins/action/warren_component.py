@@ -172,7 +172,7 @@ class Describer:
         return [step]
 
     def _from_bundle(self, step: Step) -> Step:
-        bundle = Path(os.path.expandvars(step[step["kind"]])).expanduser()
+        bundle = Path(os.path.expandvars(step[step["kind"]])).expanduser().resolve()
         manifest = bundle_files.load_manifest(bundle)
         part = bundle_files.part(manifest, self._part["release"], self._host["architecture"])
         if step["kind"] == "bundle":
