@@ -4,6 +4,8 @@ The host has no internet access, so pip gets a directory of wheels and site.yml 
 """
 
 import json
+import re
+import shlex
 import shutil
 import sys
 
@@ -49,8 +51,14 @@ def copy_software(cluster, root):
     run(
         *(sys.executable, "-m", "pip", "download", "--only-binary=:all:", "--python-version=3.13"),
         *("--dest", str(root / "srv/wheels"), "--requirement", "meta/ee-requirements.txt"),
-        *("ansible-core", "cryptography<51", "setuptools"),
+        *("setuptools", *documented_packages()),
     )
+
+
+def documented_packages():
+    page = (ROOT / "docs/install/control-node.md").read_text()
+    (packages,) = re.findall(r"^pip install (.*) \./agent$", page, re.MULTILINE)
+    return shlex.split(packages)
 
 
 def configure(cluster, root):
