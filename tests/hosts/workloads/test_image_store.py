@@ -139,8 +139,8 @@ def test_a_task_says_why_no_holder_can_send_and_starts_when_one_can(
 
     with worker_stopped(client, stopped):
         apply(client, pushed.others[0])
-        wait_until(lambda: "cannot" in tasks(), seconds=30)
-        assert re.search(expected, tasks())
+        # In the first attempt, the holder may notice the corruption and close the connection.
+        wait_until(lambda: re.search(expected, tasks()), seconds=30)
 
     wait_until(lambda: client.get_service(NAME).status.converged, seconds=60)
     assert pushed.layer[-64:] in on_host(pushed.others[0], f"sha256sum < {pushed.layer}")
