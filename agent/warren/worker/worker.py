@@ -90,7 +90,8 @@ from warren.worker.tasks.volumes import VolumeManager
 
 log = logging.getLogger(__name__)
 
-_CLOSE_TIMEOUT_SECONDS = 1.0
+_CLOSE_TIMEOUT_SECONDS = 3.0
+"""The time to tell the leader about a restart, which may include finding a new leader."""
 _SAVE_INTERVAL = 0.1
 """The seconds between saves of the assignment, which changes with every task that starts."""
 

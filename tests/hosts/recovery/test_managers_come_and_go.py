@@ -84,7 +84,8 @@ def test_an_upgrade_transfers_leadership_once_and_loses_no_write(
     started = sorted(HOSTS, key=lambda host: active_since(host))
     assert started[-1] == before.leader
     assert after.term == before.term + 1
-    assert {task.id for task in client.get_service("hello").tasks} == tasks
+    now = client.get_service("hello").tasks
+    assert {task.id for task in now} == tasks, [task.status.message for task in now]
     assert set(registers.errors) <= {"Conflict"}, "two clients wrote one register at once"
     print(f"upgraded in order {started}, at most {gap:.2f} s without a write")
     offer("upgrade of all managers", gap)

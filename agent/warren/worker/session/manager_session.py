@@ -138,7 +138,8 @@ class ManagerSession:
         """True if the current attempt has timed out."""
         self._received_at = -math.inf
         self._closing = asyncio.Event()
-        self._is_away = False
+        self._must_announce = False
+        """True until a closing worker has told the leader that it will be back."""
         self._reasons: dict[str, str] = {}
         """The last logged failure for each manager since the last successful session."""
         self._known: Assignment | None = None
@@ -179,32 +180,39 @@ class ManagerSession:
         `is_away` means that the agent will be back, and that its tasks keep running in the
         meantime.
         """
-        self._is_away = is_away
+        self._must_announce = is_away
         self._closing.set()
 
     async def run(self) -> None:
         """Runs one session after another until `close` is called."""
-        loop = asyncio.get_running_loop()
         while not self._closing.is_set():
             await self._wait(self._search.wait(random.random()))
-            if self._closing.is_set():
-                return
-            target, started_at = self._search.target, loop.time()
-            try:
-                reason, leader = await self._session(target)
-            except Exception as error:  # noqa: BLE001 - it ends this session, not the worker
-                reason, leader = str(failures.reportable(error, f"the session with {target}")), ""
-            if self._received is not None and loop.time() - started_at > _STABLE_SECONDS:
-                self._search = leader_discovery.connected(self._search)
-            self._timeouts += self._timed_out
-            if self._closing.is_set():
-                return
-            if leader and leader != target:
-                log.info("manager %s redirected to the leader %s", target, leader)
-                self._search = leader_discovery.redirect(self._search, leader)
-                continue
-            self._log_failure(target, reason)
-            self._search = leader_discovery.fail(self._search)
+            if not self._closing.is_set():
+                await self._try_target()
+        # Between two sessions, as after the leader's restart, the announcement needs a new one.
+        for _ in range(2 * len(self._search.managers)):  # Each manager may redirect.
+            if self._must_announce:
+                await self._try_target()
+
+    async def _try_target(self) -> None:
+        """Runs one session, and selects the next manager."""
+        loop = asyncio.get_running_loop()
+        target, started_at = self._search.target, loop.time()
+        try:
+            reason, leader = await self._session(target)
+        except Exception as error:  # noqa: BLE001 - it ends this session, not the worker
+            reason, leader = str(failures.reportable(error, f"the session with {target}")), ""
+        if self._received is not None and loop.time() - started_at > _STABLE_SECONDS:
+            self._search = leader_discovery.connected(self._search)
+        self._timeouts += self._timed_out
+        if self._closing.is_set() and not self._must_announce:
+            return
+        if leader and leader != target:
+            log.info("manager %s redirected to the leader %s", target, leader)
+            self._search = leader_discovery.redirect(self._search, leader)
+            return
+        self._log_failure(target, reason)
+        self._search = leader_discovery.fail(self._search)
 
     def _learn_managers(self, managers: tuple[ManagerAddress, ...]) -> None:
         self.managers = managers or self.managers
@@ -552,7 +560,8 @@ class ManagerSession:
     async def _close_gracefully(self, sender: "_Sender") -> None:
         await self._closing.wait()
         away = warren_pb2.WorkerMessage(away=warren_pb2.Away())
-        await sender.finish(away if self._is_away else None)
+        await sender.finish(away if self._must_announce else None)
+        self._must_announce = False
 
 
 class _Sender:

@@ -22,6 +22,7 @@ from warren.model.tasks import TaskState
 from warren.testing.fake_runtime import FakeRuntime
 from warren.worker.session import membership
 from warren.worker.session.assignment_store import AssignmentStore
+from warren.worker.session.leader_discovery import LeaderSearch
 from warren.worker.session.manager_session import ManagerSession, _Sender
 
 from tests.unit.worker.virtual_time import in_virtual_time
@@ -105,6 +106,26 @@ async def test_announces_its_return_unless_the_host_shuts_down(
     last = manager.received[-1].WhichOneof("message")
     assert (last == "away") is not host_ends
     assert "broke" not in caplog.text
+
+
+async def test_announces_its_return_between_two_sessions(tmp_path, monkeypatch) -> None:
+    """site.yml restarts the workers right after the leader, whose sessions have just ended."""
+    backing_off = asyncio.Event()
+
+    def wait(search, _jitter):
+        if search.failures:
+            backing_off.set()
+        return timedelta(hours=search.failures)
+
+    monkeypatch.setattr(LeaderSearch, "wait", wait)
+    manager = await a_manager()
+    manager.assignment = an_assignment(managers=(manager.address,))
+
+    async with RunningWorker(tmp_path, "127.0.0.1:1", manager.address), asyncio.timeout(10):
+        await backing_off.wait()
+    await manager.stop()
+
+    assert [each.WhichOneof("message") for each in manager.received[-1:]] == ["away"]
 
 
 async def test_each_unreachable_manager_is_logged_once(
