@@ -52,12 +52,12 @@ SERVICE = {
 
 @pytest.fixture
 def records(addresses):
-    """Runs a collector on m1, and yields a function that returns the test service's records."""
+    """Runs a collector on m1, and yields a function that returns the test service's lines."""
     path = fleets.existing(FLEET).host("m1").root / "root/records"
     path.write_text("")
     program = f"python3 -c {shlex.quote(COLLECTOR)} {addresses['m1']}"
     on_host("m1", f"systemd-run --collect --unit log-collector {program}")
-    found, offset = [], 0
+    found, offset, begun = [], 0, {}
 
     def read():
         nonlocal offset
@@ -65,7 +65,12 @@ def records(addresses):
             file.seek(offset)
             lines = [line for line in file if line.endswith(b"\n")]
         offset += sum(map(len, lines))
-        found.extend(each for each in map(json.loads, lines) if "/chatty-" in each["file"])
+        for record in (each for each in map(json.loads, lines) if "/chatty-" in each["file"]):
+            record["message"] = begun.pop(record["file"], "") + record["message"]
+            if record["partial"]:
+                begun[record["file"]] = record["message"]
+            else:
+                found.append(record)
         return found
 
     yield read
@@ -125,11 +130,12 @@ def test_every_line_arrives_once_with_its_metadata(client, records, recipe, serv
     assert {(r["task"], r["task_id"]) for r in first} == {(t.name, t.id) for t in tasks}
     assert {(r["container"], r["stream"]) for r in wait_for("helping")} == {("helper", "stderr")}
 
-    in_tasks(f"busybox seq {LONG_LINES} | busybox xargs busybox printf '%08000d\\n'")
+    long_lines = f"busybox seq {LONG_LINES} | busybox xargs busybox printf '%08000d\\n'"
+    in_tasks(f"{long_lines}; printf rota")  # The rotation splits this line.
     for record in first:
         rotated = f"ls {record['file']}*"
         wait_until(lambda r=record, c=rotated: ".log.1" in on_host(r["node"], c), seconds=60)
-    in_tasks("echo rotated")
+    in_tasks("echo ted")
     wait_for("rotated")
     wait_for(f"{LONG_LINES:08000}")
 
