@@ -106,14 +106,16 @@ class Network:
         return run(command, netns=netns).splitlines()
 
     def start(self, *arguments: str, netns: str) -> subprocess.Popen[str]:
-        """Starts a Python program with pipes for its input and output."""
+        """Starts a Python program with pipes. It ends with the network at the latest."""
         inside = ["ip", "netns", "exec", netns] if netns else []
-        return subprocess.Popen(
+        process = subprocess.Popen(
             [*inside, sys.executable, *arguments],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
         )
+        self._stack.callback(end, process)
+        return process
 
     def build(self) -> None:
         """Creates the interfaces, addresses and routes, and starts a server in every task."""
@@ -144,7 +146,6 @@ class Network:
     def serve(self, port: int, *, netns: str) -> subprocess.Popen[str]:
         """Starts a server in `netns` that runs until it is stopped or the network is torn down."""
         server = self.start(TRAFFIC_TOOL, "serve", str(port), netns=netns)
-        self._stack.callback(end, server)
         assert line(server) == "listening"
         return server
 

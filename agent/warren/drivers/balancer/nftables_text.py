@@ -106,10 +106,10 @@ def network_rules(config: BalancerConfig) -> str:
 
 
 def flush(layout: Layout, contents: str) -> str:
-    """Renders commands that empty the maps and sets of our table."""
+    """Renders commands that empty the maps and sets of our table, except for `hairpin`."""
     if not (own := layout.flush()):
         return ""
-    sets = ("served", "served_open", "hairpin", contents)
+    sets = ("served", "served_open", contents)
     common = (("map", "unmatched"), *(("set", name) for name in sets))
     return own + "".join(f"flush {kind} {TABLE} {name}\n" for kind, name in common)
 
@@ -119,12 +119,14 @@ def change(layout: Layout, changes: PlanDiff, *, contents: str, marks: tuple[str
 
     `marks` holds the old and the new marker; the old one is empty on the first load. Deletions come
     first, because new elements may reuse the same keys.
+
+    Addresses stay in `hairpin`, which grows to the size of the node's subnet. The old rules may
+    just have sent a task's packet back to it, and without masquerading, the connection would hang.
     """
     before, after = marks
     return "".join(
         (
             delete(contents, (before,) if before else ()),
-            delete("hairpin", (f"{address} . {address}" for address in changes.local_before)),
             delete("served", _served(changes.before)),
             delete("served_open", _served_open(changes.before)),
             delete("unmatched", _unmatched(changes.before)),

@@ -178,6 +178,25 @@ async def test_switching_endpoints_refuses_no_connections(
     assert set(_counts(client.communicate("", timeout=300)[0])) == {FIRST, SECOND}
 
 
+@pytest.mark.parametrize(
+    ("nftables", "is_new_process"),
+    [*((layout, False) for layout in selftest.LAYOUTS), ("ranges", True)],
+    indirect=["nftables"],
+)
+async def test_a_task_reaches_itself_if_it_is_removed_while_its_packet_is_in_the_node(
+    nftables: Nftables, network: Network, *, is_new_process: bool
+) -> None:
+    """Another table stands for the earlier rules, which have already selected the endpoint."""
+    await apply(nftables, a_service(FIRST))
+    run("nft add table ip earlier")
+    run("nft add chain ip earlier selected { type nat hook prerouting priority -110 ; }")
+    run(f"nft add rule ip earlier selected ip daddr {VIP} dnat to {FIRST}")
+
+    await apply(Nftables(layout=nftables.layout) if is_new_process else nftables, a_service(SECOND))
+
+    assert _heard(network, netns=network.first, count=1) == {FIRST}
+
+
 async def test_a_client_stays_with_its_task(nftables: Nftables, network: Network) -> None:
     """Checks that every host chooses the same task for the client."""
     service = a_service(FIRST, SECOND, REMOTE, affinity=Affinity.SOURCE)
@@ -608,7 +627,7 @@ async def test_a_table_with_a_large_service_in_the_shared_maps_is_taken_over(
 
     assert chains == [f"to_{VIP}_tcp_8080"]
     assert _heard(network, netns="", count=10) == {SECOND}
-    assert FIRST not in run("nft list table ip warren")
+    assert f"{FIRST} . 8080" not in run("nft list table ip warren")
 
 
 @only_ranges
