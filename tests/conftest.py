@@ -14,9 +14,13 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 from warren.bootstrap import host_routes
+from warren.cli.options import playbook_options
 
 from tests.harness.hangs import pytest_configure  # noqa: F401
 from tests.harness.variants import pytest_addoption, pytest_collection_modifyitems  # noqa: F401
+
+# Tests run the CLI in their own process, long after something else has imported gRPC.
+playbook_options.disable_grpc_fork_handlers()
 
 settings.register_profile(
     "steady",

@@ -1,5 +1,6 @@
 """Tests that a command imports only what it needs, which decides how fast it starts."""
 
+import os
 import subprocess
 import sys
 
@@ -42,3 +43,30 @@ def test_listing_services_imports_no_other_command(endpoint, monkeypatch, before
     packages = {"compose", "drivers", "installer", "manager", "state", "store", "swarm", "worker"}
     assert below("warren", modules) & packages == set()
     assert modules & {"yaml", "cryptography", "cel_expr_python", "jsonschema_rs"} == set()
+
+
+FORK_SUPPORT = """
+import os, sys
+from warren.cli.main import main
+
+def report(event, arguments):
+    if event == "import" and arguments[0] == "grpc":
+        print(os.environ.get("GRPC_ENABLE_FORK_SUPPORT"))
+
+sys.addaudithook(report)
+main()
+print(os.environ.get("GRPC_ENABLE_FORK_SUPPORT"))
+"""
+
+
+@pytest.mark.parametrize("words", ["init", "upgrade", "backup .", "restore empty"])
+def test_commands_that_start_ansible_import_grpc_without_fork_handlers(words, tmp_path) -> None:
+    (tmp_path / "empty").touch()
+    command = [sys.executable, "-c", FORK_SUPPORT, *words.split(), "-e", "not a variable"]
+    environment = {**os.environ, "WARREN_CONFIG_DIR": str(tmp_path)}
+
+    done = subprocess.run(
+        command, capture_output=True, text=True, check=True, cwd=tmp_path, env=environment
+    )
+
+    assert done.stdout.split() == ["0", "None"], done.stderr

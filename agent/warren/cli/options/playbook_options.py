@@ -5,10 +5,11 @@ import os
 import re
 import sys
 from collections.abc import Mapping
+from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from warren.cli.common import Options
+from warren.cli.common import Command, Options
 from warren.model.errors import InvalidInput
 
 if TYPE_CHECKING:
@@ -16,8 +17,27 @@ if TYPE_CHECKING:
     from warren.installer.probes import Login
 
 
+def disable_grpc_fork_handlers() -> None:
+    """Imports gRPC for the first time, so that ansible-runner can fork safely.
+
+    The handlers start gRPC's threads in the child, and these can abort it when it closes its files.
+    Ansible must not inherit the variable, because its forked workers use gRPC.
+    """
+    from unittest import mock
+
+    with mock.patch.dict(os.environ, GRPC_ENABLE_FORK_SUPPORT="0"):
+        import_module("warren.client")
+
+
 def add(parser: argparse.ArgumentParser, *, variables: str) -> None:
     """Adds the options of every such command. `variables` says what `-e` does."""
+    command: Command = parser.get_default("run")
+
+    def run(options: Options) -> int:
+        disable_grpc_fork_handlers()
+        return command(options)
+
+    parser.set_defaults(run=run)
     parser.add_argument(
         "--inventory",
         metavar="DIRECTORY",
