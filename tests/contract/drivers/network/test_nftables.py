@@ -627,7 +627,8 @@ async def test_a_table_with_a_large_service_in_the_shared_maps_is_taken_over(
 
     assert chains == [f"to_{VIP}_tcp_8080"]
     assert _heard(network, netns="", count=10) == {SECOND}
-    assert f"{FIRST} . 8080" not in run("nft list table ip warren")
+    hairpin = f"{FIRST} . {FIRST}"
+    assert FIRST not in run("nft list table ip warren").replace(hairpin, "")
 
 
 @only_ranges
