@@ -6534,6 +6534,7 @@ class Cluster(_message.Message):
     PROVENANCE_FIELD_NUMBER: _builtins.int
     IDENTITY_CA_FIELD_NUMBER: _builtins.int
     FORMER_PEERS_FIELD_NUMBER: _builtins.int
+    RESTORED_AT_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     ca_certificate: _builtins.str
@@ -6551,6 +6552,8 @@ class Cluster(_message.Message):
     def identity_ca(self) -> Global___IdentityCa: ...
     @_builtins.property
     def former_peers(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    @_builtins.property
+    def restored_at(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
         self,
         *,
@@ -6565,10 +6568,11 @@ class Cluster(_message.Message):
         provenance: Global___Provenance | None = ...,
         identity_ca: Global___IdentityCa | None = ...,
         former_peers: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        restored_at: _timestamp_pb2.Timestamp | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "identity_ca", b"identity_ca", "provenance", b"provenance", "spec", b"spec"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "_restored_at", b"_restored_at", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "identity_ca", b"identity_ca", "provenance", b"provenance", "restored_at", b"restored_at", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "ca_certificate", b"ca_certificate", "ca_key", b"ca_key", "ca_rotation", b"ca_rotation", "ca_step", b"ca_step", "created_at", b"created_at", "former_peers", b"former_peers", "id", b"id", "identity_ca", b"identity_ca", "provenance", b"provenance", "spec", b"spec", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "_restored_at", b"_restored_at", "ca_certificate", b"ca_certificate", "ca_key", b"ca_key", "ca_rotation", b"ca_rotation", "ca_step", b"ca_step", "created_at", b"created_at", "former_peers", b"former_peers", "id", b"id", "identity_ca", b"identity_ca", "provenance", b"provenance", "restored_at", b"restored_at", "spec", b"spec", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015
@@ -6576,12 +6580,16 @@ class Cluster(_message.Message):
     _WhichOneofArgType__identity_ca: _TypeAlias = _typing.Literal["_identity_ca", b"_identity_ca"]  # noqa: Y015
     _WhichOneofReturnType__provenance: _TypeAlias = _typing.Literal["provenance"]  # noqa: Y015
     _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
+    _WhichOneofReturnType__restored_at: _TypeAlias = _typing.Literal["restored_at"]  # noqa: Y015
+    _WhichOneofArgType__restored_at: _TypeAlias = _typing.Literal["_restored_at", b"_restored_at"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__ca_rotation) -> _WhichOneofReturnType__ca_rotation | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__identity_ca) -> _WhichOneofReturnType__identity_ca | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__provenance) -> _WhichOneofReturnType__provenance | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__restored_at) -> _WhichOneofReturnType__restored_at | None: ...
 
 Global___Cluster: _TypeAlias = Cluster  # noqa: Y015
 

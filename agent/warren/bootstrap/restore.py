@@ -174,7 +174,7 @@ def restored_state(
     return replace(
         before,
         index=index,
-        cluster=cluster,
+        cluster=replace(cluster, restored_at=now),
         nodes=nodes,
         tasks=_mark_tasks_lost(before, now, index),
         tokens={},

@@ -191,6 +191,11 @@ class Cluster:
     """The CA of the tasks' identities. The leader creates it when a task first needs one."""
     former_peers: Mapping[str, str] = field(default_factory=dict)
     """The cluster ID of each removed peering, by name. Specs may still refer to the name."""
+    restored_at: datetime | None = None
+    """The time of the restore, until an operator confirms that this cluster replaces the original.
+
+    The original may still exist, so a restored copy writes no backups and sends no heartbeat.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -275,7 +275,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (NodeDescription, "protection"): 7,
     (ClusterSpec, "protect_nodes"): 7,
     (Rollout, "lost_proxy"): 7,
-    (Cluster, "former_peers"): 7,
+    **{(Cluster, name): 7 for name in ("former_peers", "restored_at")},
     **{(kind, "subpaths_only"): 7 for kind in (Route, NamedRoute)},
     (ImportSpec, "stack"): 7,
     (ImportSpec, "aliases"): 7,
