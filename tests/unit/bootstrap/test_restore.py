@@ -157,7 +157,8 @@ def test_services_stay_and_tokens_do_not() -> None:
     assert after.tokens == {}
     assert before.cluster is not None
     assert after.cluster is not None
-    assert after.cluster == before.cluster
+    assert after.cluster == replace(before.cluster, restored_at=after.cluster.restored_at)
+    assert after.cluster.restored_at is not None
 
 
 def test_the_host_becomes_the_leader_of_a_single_member_log(config: Config, archive: Path) -> None:
