@@ -9,6 +9,7 @@ action_groups:
     - warren_apply
     - warren_autolock
     - warren_backup
+    - warren_backup_target
     - warren_ca
     - warren_certificate
     - warren_cluster
@@ -52,6 +53,8 @@ action_groups:
     - warren_security_check
     - warren_service
     - warren_service_info
+    - warren_snapshot
+    - warren_snapshot_info
     - warren_stack_backup
     - warren_stack_restore_info
     - warren_store

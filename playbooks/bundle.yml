@@ -5,8 +5,8 @@
 #
 # Variables:
 #   warren_bundle_dir            directory to build the bundle in (default: bundle/ in the checkout)
-#   warren_bundle_releases       Debian releases of the hosts, portable for all other systems, and etcd
-#                                (default: [bookworm, trixie, portable, etcd])
+#   warren_bundle_releases       Debian releases of the hosts, portable for all other systems, etcd and restic
+#                                (default: [bookworm, trixie, portable, etcd, restic])
 #   warren_bundle_architectures  architectures of the hosts: amd64, arm64 (default: the control node's)
 #   warren_bundle_images         additional images to include (default: none)
 #   warren_bundle_refresh        fetch newer versions from the mirror and the package index (default: false)

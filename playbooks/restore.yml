@@ -2,7 +2,11 @@
 # Restores a cluster from a backup onto new or reset hosts. It ends with what is still missing, such as the data of
 # volumes and pushed images, and the command for each item. Tasks wait until their volumes have their data.
 #
+#   warren playbook restore -i inventory/new -e warren_restore_take_over=yes
 #   warren playbook restore -i inventory/new -e warren_restore_archive=/srv/backups/demo-….backup
+#
+# Without a file, it reads the repository of warren_state_backup, and also restores the pushed images and the volumes
+# that have scheduled backups.
 #
 # With --check, the playbook verifies the backup, and shows what it expects to be missing.
 #
@@ -10,6 +14,8 @@
 #   warren_restore_archive         backup file on the control node
 #   warren_backup_passphrase       passphrase of the backup (default: $WARREN_BACKUP_PASSPHRASE)
 #   warren_backup_passphrase_file  file that contains the passphrase, as an alternative
+#   warren_restore_at              without a file, use the latest backup of the state before this time (UTC)
+#   warren_restore_take_over       if yes, a cluster restored without a file replaces the original and resumes backups
 #   warren_restore_force           if yes, restore even if a manager of the original cluster still responds
 #   warren_store                   storage engine of the restored cluster; etcd needs an empty prefix (default: raft)
 #
@@ -33,7 +39,9 @@
         name: warren.core.cluster
         tasks_from: restorable
       vars: &backup
-        warren_cluster_restore_from: "{{ warren_restore_archive }}"
+        warren_cluster_restore_from: >-
+          {{ warren_restore_archive | default(warren_state_backup.repository)
+             | mandatory('set warren_restore_archive to a backup file, or warren_state_backup') }}
         warren_cluster_restore_passphrase: "{{ warren_backup_passphrase | default('') }}"
         warren_cluster_restore_passphrase_file: >-
           {{ '' if warren_backup_passphrase | default('') else warren_backup_passphrase_file | default('') }}

@@ -105,6 +105,15 @@
         tasks_from: check
       tags: [cluster]
 
+    - name: Start the backups of the state
+      ansible.builtin.include_role:
+        name: warren.core.cluster
+        tasks_from: state_backup
+        apply: {tags: [cluster]}
+      run_once: true
+      when: warren_state_backup | length > 0 and not (ansible_check_mode and __cluster_unreachable)
+      tags: [cluster]
+
     - name: Report unreachable and failed hosts
       ansible.builtin.debug:
         msg: >-

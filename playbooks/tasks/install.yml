@@ -66,8 +66,15 @@
       - "{{ __dns_component | default(none) }}"
       - "{{ __ingress_component | default(none) }}"
       - "{{ __agent_component | default(none) }}"
+      - "{{ __agent_restic_component | default(none) }}"
       - "{{ __agent_drivers_component | default(none) }}"
     current: "{{ __preflight_answer.current_components | default([]) }}"
   register: __agent_installed
   notify: "{{ __agent_restarts }}"
   tags: *any
+
+- name: Set up the backups of the state
+  ansible.builtin.import_role:
+    name: warren.core.agent
+    tasks_from: state_backup
+  tags: [agent]

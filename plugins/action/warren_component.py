@@ -27,6 +27,7 @@ Step = dict[str, Any]
 OPTIONS = {
     "runtime": "update",
     "bundle": "path worker_only",
+    "programs": "release path",
     "packages": "from_host masked without",
     "environment": "package pinned use_index extra_packages discard_packages worker_only",
     "file": "template content mode check backup",
@@ -144,6 +145,10 @@ class Describer:
         match kind:
             case "runtime" | "bundle":
                 return [self._from_bundle(step)]
+            case "programs":
+                bundle = Path(os.path.expandvars(step.pop(kind))).expanduser()
+                found = bundle_files.programs(bundle, step["release"], self._host["architecture"])
+                return self.for_host({**step, "kind": "copy", "copy": {step["path"]: str(found)}})
             case "packages" if step.get("from_host"):
                 return [{**step, "source": "", "release": ""}]
             case "packages":

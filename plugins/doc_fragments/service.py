@@ -922,4 +922,105 @@ options:
     type: list
     elements: str
     version_added: 0.4.0
+  slot_backup:
+    description:
+      - Scheduled backups of the volumes of the service's slots.
+      - The whole value is replaced, not merged.
+    type: dict
+    version_added: 0.4.0
+    suboptions:
+      schedule:
+        description:
+          - Cron schedule with five fields, or a name such as @daily, or never.
+        type: str
+        default: '@daily'
+      time_zone:
+        description:
+          - Time zone of the schedules.
+        type: str
+        default: UTC
+      keep:
+        description:
+          - Snapshots to keep; by default 3 last, 7 daily, 4 weekly, 6 monthly.
+        type: dict
+        suboptions:
+          last:
+            description:
+              - Number of most recent snapshots.
+              - Must be between V(0) and V(10000).
+            type: int
+            default: 0
+          hourly:
+            description:
+              - Number of hours whose last snapshot stays.
+              - Must be between V(0) and V(10000).
+            type: int
+            default: 0
+          daily:
+            description:
+              - Number of days whose last snapshot stays.
+              - Must be between V(0) and V(10000).
+            type: int
+            default: 0
+          weekly:
+            description:
+              - Number of weeks whose last snapshot stays.
+              - Must be between V(0) and V(10000).
+            type: int
+            default: 0
+          monthly:
+            description:
+              - Number of months whose last snapshot stays.
+              - Must be between V(0) and V(10000).
+            type: int
+            default: 0
+          yearly:
+            description:
+              - Number of years whose last snapshot stays.
+              - Must be between V(0) and V(10000).
+            type: int
+            default: 0
+      deadline:
+        description:
+          - Time after which a backup or a restore test fails.
+        type: str
+        default: 6h
+      restore_test:
+        description:
+          - Test that restores the latest snapshot.
+        type: dict
+        suboptions:
+          schedule:
+            description:
+              - Cron schedule with five fields, or a name such as @daily, or never.
+            type: str
+            default: '@weekly'
+          job:
+            description:
+              - Job that must then succeed, with the restored copy in place of the
+                volume.
+            type: str
+      target:
+        description:
+          - Name of the backup target.
+        type: str
+      before:
+        description:
+          - Job that writes a consistent copy, such as a database dump.
+        type: dict
+        suboptions:
+          job:
+            description:
+              - Name of the job.
+            type: str
+      live:
+        description:
+          - Copy the files while tasks may be writing to them.
+        type: bool
+        default: false
+      copy_of:
+        description:
+          - Volume that is restored from these snapshots, because this one holds
+            its copy.
+        type: str
 """

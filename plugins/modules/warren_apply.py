@@ -122,6 +122,12 @@ options:
         and a C(password), and is stored as a secret, which C(export_to) exports to peer clusters.
     type: raw
     version_added: 0.2.0
+  backup_targets:
+    description:
+      - The targets of scheduled volume backups. Each has the options of
+        M(warren.core.warren_backup_target), and is stored as a secret.
+    type: raw
+    version_added: 0.4.0
   nodes:
     description:
       - Settings of cluster nodes, with the keys C(labels), C(availability), C(weight),
@@ -386,6 +392,7 @@ def main() -> None:
             "volumes": {"type": "raw"},
             "certificates": {"type": "raw"},
             "registries": {"type": "raw"},
+            "backup_targets": {"type": "raw"},
             "admission_policies": {"type": "raw"},
             "custom_resource_definitions": {"type": "raw"},
             "custom_resources": {"type": "raw"},

@@ -28,7 +28,7 @@ options:
   state:
     description:
       - V(built) builds the parts that are missing, corrupted or out of date, and keeps the others.
-      - V(refreshed) rebuilds only the portable runtime and etcd in an existing bundle, from
+      - V(refreshed) rebuilds only the portable runtime, etcd and restic in a bundle, from
         Debian's current packages.
       - V(verified) changes nothing, and fails unless every file matches the manifest.
     type: str
@@ -39,6 +39,7 @@ options:
       - Codenames of the Debian releases to build or verify the bundle for.
       - V(portable) stands for all hosts that use the portable runtime.
       - V(etcd) stands for the hosts on which Warren installs etcd, whatever their system.
+      - V(restic) adds the program for scheduled backups.
     type: list
     elements: str
     default: [bookworm, trixie]
@@ -165,6 +166,7 @@ from ansible_collections.warren.core.plugins.module_utils.bundle import (
 )
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import (
     ETCD,
+    RESTIC,
     BundleError,
 )
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_sections import (
@@ -173,7 +175,11 @@ from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_sections
     Section,
 )
 
-RELEASES = {ETCD: {}, **{name: {"python": row[0]} for name, row in bundle_wheels.RELEASES.items()}}
+RELEASES = {
+    ETCD: {},
+    RESTIC: {},
+    **{name: {"python": row[0]} for name, row in bundle_wheels.RELEASES.items()},
+}
 
 _DIRECTORIES = ("debs", "wheels", "images", "runtime", "amd64", "arm64")
 """The top-level directories of a bundle."""
@@ -278,7 +284,7 @@ def _build(params: dict[str, Any], directory: Path, *, check_mode: bool) -> dict
 def _refresh_runtime(
     params: dict[str, Any], directory: Path, *, check_mode: bool
 ) -> dict[str, Any]:
-    """Rebuilds the portable runtime and etcd in an existing bundle, and keeps everything else."""
+    """Rebuilds the portable runtime, etcd and restic in a bundle, and keeps everything else."""
     before = bundle_files.load_manifest(directory)
     builders = _builders(params, bundle_files.architectures(before))
     stale = [section for each in builders for section in each.runtimes(before["releases"])]

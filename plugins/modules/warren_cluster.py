@@ -120,6 +120,20 @@ options:
       - The default is V(true) for a new cluster. It is V(false) in clusters of earlier releases.
     type: bool
     version_added: 0.4.0
+  state_backup:
+    description:
+      - The schedule for off-site backups of the state, or V({}) for none. Its keys are C(schedule),
+        C(time_zone), C(keep), C(deadline) and C(restore_test).
+      - M(warren.core.warren_state_backup) installs their target on the managers.
+    type: dict
+    version_added: 0.4.0
+  take_over:
+    description:
+      - Whether a cluster that was restored from a backup replaces the original. Until then, it
+        writes no scheduled backups and sends no heartbeat.
+    type: bool
+    default: false
+    version_added: 0.4.0
   default_access:
     description:
       - Default network policy for services without O(warren.core.warren_service#module:allow_from).
@@ -408,6 +422,7 @@ SETTINGS = (
     "link_network",
     "border_port",
     "protect_nodes",
+    "state_backup",
     "default_access",
     "acme",
     "trusted_proxies",
@@ -447,6 +462,8 @@ def main() -> None:
             "link_network": {"type": "str"},
             "border_port": {"type": "int"},
             "protect_nodes": {"type": "bool"},
+            "state_backup": {"type": "dict"},
+            "take_over": {"type": "bool", "default": False},
             "default_access": {"type": "str", "choices": ["open", "closed"]},
             "acme": {
                 "type": "dict",
@@ -557,6 +574,7 @@ def _change(module: WarrenModule) -> dict[str, Any]:
     durations = [_expiry(token) for token in module.params["join_tokens"]]
     with _wait_for_manager(module) as client:
         applied = _apply(client, spec, fields, dry_run=module.check_mode)
+        took_over = module.params["take_over"] and client.take_over(dry_run=module.check_mode)
         tokens, operator = [], {}
         if not module.check_mode:
             tokens = [
@@ -570,7 +588,7 @@ def _change(module: WarrenModule) -> dict[str, Any]:
         module.warn(warning)
     before, after = changed_lines(applied.changes)
     return {
-        "changed": applied.changed or bool(durations),
+        "changed": applied.changed or bool(durations) or took_over,
         "created": False,
         "cluster": {**report, **to_dict(applied.after)},
         "changes": reports.changes(applied.changes),

@@ -39,6 +39,7 @@ options:
         the one that it has.
       - C(bundle) copies the host's part of this bundle to C(path). C(worker_only) omits the wheels
         that only a manager needs.
+      - C(programs) copies this bundle's archive for a C(release), such as V(restic), to C(path).
       - C(packages) installs Debian packages, unless the host has the portable runtime. With
         C(from_host), they come from the host's repositories in either case. C(masked) keeps a new
         package from starting its unit. C(without) makes them optional, and is the warning.

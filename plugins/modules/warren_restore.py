@@ -25,10 +25,12 @@ options:
       - V(identified) returns the identity that this host will have in the cluster.
       - V(restored) restores the cluster with this host as its first manager, unless the host is
         already a member.
+      - V(completed) restores the pushed images and the volumes that are missing from the cluster,
+        and takes over from the original with O(take_over). It requires O(offsite).
       - V(inspected) returns what the cluster that was restored from O(src) still lacks. It connects
         with the context that has the cluster's name.
     type: str
-    choices: [verified, prepared, identified, restored, inspected]
+    choices: [verified, prepared, identified, restored, completed, inspected]
     required: true
   src:
     description: Path of the backup or of its copy. Not used with O(state=identified).
@@ -42,6 +44,25 @@ options:
   passphrase_file:
     description: Path of a file that contains the passphrase of O(src).
     type: path
+  offsite:
+    description:
+      - The target of the scheduled backups of the state, with the options of
+        M(warren.core.warren_state_backup). The backup is then read from there instead of O(src).
+    type: dict
+    version_added: 0.4.0
+  at:
+    description: With O(offsite), selects the latest backup before this time.
+    type: str
+    version_added: 0.4.0
+  bundle:
+    description: With O(offsite), a bundle that has restic, unless that is in the C(PATH).
+    type: path
+    version_added: 0.4.0
+  take_over:
+    description: Whether the cluster replaces the original. Used with O(state=completed).
+    type: bool
+    default: false
+    version_added: 0.4.0
   copy:
     description: Path of the copy to write. Used with O(state=prepared).
     type: path
@@ -61,7 +82,7 @@ options:
     elements: str
     default: []
   name:
-    description: Node name of this host. Used with O(state=identified) and O(state=restored).
+    description: Node name of this host. With O(state=completed), the name of the context.
     type: str
   roles:
     description: Roles of this host. Used with O(state=identified).
@@ -192,6 +213,12 @@ missing:
   type: list
   elements: str
   version_added: 0.4.0
+restored:
+  description: A line for each image and volume that was restored.
+  returned: success with O(state=completed)
+  type: list
+  elements: str
+  version_added: 0.4.0
 once:
   description: One-time passphrase of the copy. Treat it as a secret.
   returned: success with O(state=prepared)
@@ -223,20 +250,32 @@ path:
 """
 
 import os
+import platform
+import shutil
+import tarfile
+import tempfile
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible_collections.warren.core.plugins.module_utils import imports
+from ansible_collections.warren.core.plugins.module_utils import architectures, imports
+from ansible_collections.warren.core.plugins.module_utils.api import backup_targets, declarations
 from ansible_collections.warren.core.plugins.module_utils.api.warren import require_warren, run
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
 from ansible_collections.warren.core.plugins.module_utils.host import membership
 
 try:
     from warren.bootstrap import backups
+    from warren.model.errors import FailedPrecondition
     from warren.model.nodes import NodeRole
     from warren.model.services import Secret
 except ImportError as error:
     imports.failed(error)
+
+READING = ("verified", "prepared", "inspected")
+"""The states that read the backup on the control node."""
 
 
 def main() -> None:
@@ -253,6 +292,7 @@ def main() -> None:
         "prepared": prepare_copy,
         "identified": identify_host,
         "restored": restore_first_manager,
+        "completed": complete,
         "inspected": inspect,
     }
     module = AnsibleModule(
@@ -261,6 +301,10 @@ def main() -> None:
             "src": {"type": "path"},
             "passphrase": {"type": "str", "no_log": True},
             "passphrase_file": {"type": "path", "no_log": False},
+            "offsite": {"type": "dict"},
+            "at": {"type": "str"},
+            "bundle": {"type": "path"},
+            "take_over": {"type": "bool", "default": False},
             "copy": {"type": "path"},
             "marks": {"type": "list", "elements": "str", "default": []},
             "addresses": {"type": "list", "elements": "str", "default": []},
@@ -273,9 +317,9 @@ def main() -> None:
             "config": {"type": "path", "default": membership.CONFIG_PATH},
         },
         required_if=[
-            ("state", "verified", ["src"]),
-            ("state", "inspected", ["src"]),
-            ("state", "prepared", ["src", "copy"]),
+            *(("state", each, ["src", "offsite"], True) for each in READING),
+            ("state", "prepared", ["copy"]),
+            ("state", "completed", ["offsite"]),
             ("state", "identified", ["name", "roles"]),
             ("state", "restored", ["src", "name", "hosts"]),
         ],
@@ -283,7 +327,45 @@ def main() -> None:
         supports_check_mode=True,
     )
     require_warren(module)
-    run(module, lambda: states[module.params["state"]](module))
+    declarations.mask_secrets(module, {"backup_targets": [module.params["offsite"]]})
+
+    def perform() -> dict[str, Any]:
+        if not module.params["offsite"]:
+            return states[module.params["state"]](module)
+        with tempfile.TemporaryDirectory(prefix="warren-restore.") as scratch:
+            _open_offsite(module.params, Path(scratch))
+            return states[module.params["state"]](module)
+
+    run(module, perform)
+
+
+def _open_offsite(params: dict[str, Any], scratch: Path) -> None:
+    """Adds the `repository` to the options, and fetches the backup as their `src`."""
+    from warren.bootstrap import offsite
+    from warren.drivers.restic.repository import Repository
+
+    target = offsite.target_from(params["offsite"])
+    params["repository"] = Repository(_restic(params["bundle"], scratch), target)
+    if params["state"] in READING:
+        at = backup_targets.parse_time(params["at"], "warren_restore_at")
+        params |= {"src": str(scratch / offsite.STATE_FILE), "passphrase": target.password}
+        marks = [each.strip() for each in params["marks"]]
+        offsite.fetch_state(params["repository"], Path(params["src"]), at=at, marks=marks)
+
+
+def _restic(bundle: str | None, scratch: Path) -> Path:
+    """Unpacks the bundle's restic if it runs on this machine, and finds another one otherwise."""
+    if bundle and platform.system() == "Linux":
+        with suppress(bundle_files.BundleError):
+            architecture = architectures.normalized(platform.machine())
+            archive = bundle_files.programs(Path(bundle), bundle_files.RESTIC, architecture)
+            with tarfile.open(archive) as opened:
+                opened.extraction_filter = getattr(tarfile, "data_filter", None)
+                opened.extractall(scratch)
+            return scratch / "bin/restic"
+    if found := shutil.which("restic"):
+        return Path(found)
+    raise FailedPrecondition("the control node needs restic 0.17 or later in its PATH")
 
 
 def verify(module: AnsibleModule) -> dict[str, Any]:
@@ -379,9 +461,26 @@ def restore_first_manager(module: AnsibleModule) -> dict[str, Any]:
     return {"changed": True, "membership": membership.report(member)}
 
 
+def complete(module: AnsibleModule) -> dict[str, Any]:
+    """Restores the missing images and volumes. It takes over only if all have succeeded."""
+    from warren.bootstrap import offsite
+    from warren.client import connect
+
+    params, dry_run = module.params, module.check_mode
+    with connect(context=params["name"]) as client:
+        results = [
+            *offsite.restore_images(client, params["repository"], dry_run=dry_run),
+            *offsite.restore_volumes(client, dry_run=dry_run),
+        ]
+        if errors := [str(each) for each in results if not isinstance(each, str)]:
+            raise FailedPrecondition("; ".join(errors))
+        took_over = params["take_over"] and client.take_over(dry_run=dry_run)
+    return {"changed": bool(results) or took_over, "restored": results}
+
+
 def inspect(module: AnsibleModule) -> dict[str, Any]:
     """Returns what the restored cluster lacks, or would lack."""
-    from warren.bootstrap import restore_report
+    from warren.bootstrap import offsite, restore_report
     from warren.client import connect
 
     params = module.params
@@ -396,6 +495,14 @@ def inspect(module: AnsibleModule) -> dict[str, Any]:
     else:
         with connect(context=commands.context) as client:
             gaps = restore_report.observe(client, state)
+    if module.check_mode and params["offsite"]:
+        stored = offsite.stored_images(params["repository"])
+        gaps = replace(
+            gaps,
+            volumes=tuple(each for each in gaps.volumes if not offsite.is_restorable(each)),
+            images=tuple(each for each in gaps.images if each.image.digest not in stored),
+            is_paused=gaps.is_paused and not params["take_over"],
+        )
     return {"changed": False, "missing": list(restore_report.lines(gaps, commands))}
 
 

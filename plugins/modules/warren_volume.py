@@ -85,6 +85,14 @@ options:
   labels:
     description: Labels of the volume. Replaces all current labels.
     type: dict
+  backup:
+    description:
+      - The settings for scheduled off-site backups, or V({}) for none. Replaces all current ones.
+      - C(target) names a M(warren.core.warren_backup_target). One of C(before.job) and C(live) is
+        required. The other keys are C(schedule), C(time_zone), C(keep), C(deadline), C(copy_of)
+        and C(restore_test).
+    type: dict
+    version_added: 0.4.0
   expected_version:
     description:
       - Fail unless the volume still has this C(expected_version), as returned earlier in
@@ -216,6 +224,7 @@ def main() -> None:
             "mode": {"type": "str"},
             "shared": {"type": "bool"},
             "labels": {"type": "dict"},
+            "backup": {"type": "dict"},
             "expected_version": {"type": "int", "default": 0},
             "wait_timeout": {"type": "int"},
         },

@@ -105,6 +105,11 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "ResumeVolume", DEPLOYERS, changes=True),
     Method("Control", "MoveVolume", DEPLOYERS, changes=True),
     Method("Control", "CancelVolumeMove", DEPLOYERS, changes=True),
+    Method("Control", "RunBackup", DEPLOYERS, changes=True),
+    Method("Control", "CancelBackup", DEPLOYERS, changes=True),
+    Method("Control", "RestoreVolume", DEPLOYERS, changes=True),
+    Method("Control", "ListSnapshots", READERS),
+    Method("Control", "TakeOverCluster", USERS, changes=True),
     Method("Control", "WatchCustomResources", READERS),
     # These two also require a credential that controls the kind.
     Method("Control", "SetCustomResourceStatus", DEPLOYERS, changes=True),

@@ -378,6 +378,81 @@ MTLS_MODE_PERMISSIVE: MtlsMode.ValueType  # 1
 MTLS_MODE_STRICT: MtlsMode.ValueType  # 2
 Global___MtlsMode: _TypeAlias = MtlsMode  # noqa: Y015
 
+class _BackupAction:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _BackupActionEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_BackupAction.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    BACKUP_ACTION_UNSPECIFIED: _BackupAction.ValueType  # 0
+    BACKUP_ACTION_BACKUP: _BackupAction.ValueType  # 1
+    BACKUP_ACTION_TEST: _BackupAction.ValueType  # 2
+    BACKUP_ACTION_RESTORE: _BackupAction.ValueType  # 3
+
+class BackupAction(_BackupAction, metaclass=_BackupActionEnumTypeWrapper): ...
+
+BACKUP_ACTION_UNSPECIFIED: BackupAction.ValueType  # 0
+BACKUP_ACTION_BACKUP: BackupAction.ValueType  # 1
+BACKUP_ACTION_TEST: BackupAction.ValueType  # 2
+BACKUP_ACTION_RESTORE: BackupAction.ValueType  # 3
+Global___BackupAction: _TypeAlias = BackupAction  # noqa: Y015
+
+class _BackupPhase:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _BackupPhaseEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_BackupPhase.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    BACKUP_PHASE_UNSPECIFIED: _BackupPhase.ValueType  # 0
+    BACKUP_PHASE_QUEUED: _BackupPhase.ValueType  # 1
+    BACKUP_PHASE_PREPARING: _BackupPhase.ValueType  # 2
+    BACKUP_PHASE_COPYING: _BackupPhase.ValueType  # 3
+    BACKUP_PHASE_CHECKING: _BackupPhase.ValueType  # 4
+    BACKUP_PHASE_STOPPING: _BackupPhase.ValueType  # 5
+    BACKUP_PHASE_REPLACING: _BackupPhase.ValueType  # 6
+    BACKUP_PHASE_SUCCEEDED: _BackupPhase.ValueType  # 7
+    BACKUP_PHASE_FAILED: _BackupPhase.ValueType  # 8
+    BACKUP_PHASE_CANCELED: _BackupPhase.ValueType  # 9
+    BACKUP_PHASE_POSTPONED: _BackupPhase.ValueType  # 10
+
+class BackupPhase(_BackupPhase, metaclass=_BackupPhaseEnumTypeWrapper): ...
+
+BACKUP_PHASE_UNSPECIFIED: BackupPhase.ValueType  # 0
+BACKUP_PHASE_QUEUED: BackupPhase.ValueType  # 1
+BACKUP_PHASE_PREPARING: BackupPhase.ValueType  # 2
+BACKUP_PHASE_COPYING: BackupPhase.ValueType  # 3
+BACKUP_PHASE_CHECKING: BackupPhase.ValueType  # 4
+BACKUP_PHASE_STOPPING: BackupPhase.ValueType  # 5
+BACKUP_PHASE_REPLACING: BackupPhase.ValueType  # 6
+BACKUP_PHASE_SUCCEEDED: BackupPhase.ValueType  # 7
+BACKUP_PHASE_FAILED: BackupPhase.ValueType  # 8
+BACKUP_PHASE_CANCELED: BackupPhase.ValueType  # 9
+BACKUP_PHASE_POSTPONED: BackupPhase.ValueType  # 10
+Global___BackupPhase: _TypeAlias = BackupPhase  # noqa: Y015
+
+class _BackupStep:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _BackupStepEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_BackupStep.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    BACKUP_STEP_UNSPECIFIED: _BackupStep.ValueType  # 0
+    BACKUP_STEP_LIST: _BackupStep.ValueType  # 1
+    BACKUP_STEP_STORE: _BackupStep.ValueType  # 2
+    BACKUP_STEP_FETCH: _BackupStep.ValueType  # 3
+    BACKUP_STEP_REPLACE: _BackupStep.ValueType  # 4
+    BACKUP_STEP_END: _BackupStep.ValueType  # 5
+
+class BackupStep(_BackupStep, metaclass=_BackupStepEnumTypeWrapper): ...
+
+BACKUP_STEP_UNSPECIFIED: BackupStep.ValueType  # 0
+BACKUP_STEP_LIST: BackupStep.ValueType  # 1
+BACKUP_STEP_STORE: BackupStep.ValueType  # 2
+BACKUP_STEP_FETCH: BackupStep.ValueType  # 3
+BACKUP_STEP_REPLACE: BackupStep.ValueType  # 4
+BACKUP_STEP_END: BackupStep.ValueType  # 5
+Global___BackupStep: _TypeAlias = BackupStep  # noqa: Y015
+
 class _RunState:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -2595,6 +2670,527 @@ class OneOff(_message.Message):
 Global___OneOff: _TypeAlias = OneOff  # noqa: Y015
 
 @_typing.final
+class Retention(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    LAST_FIELD_NUMBER: _builtins.int
+    HOURLY_FIELD_NUMBER: _builtins.int
+    DAILY_FIELD_NUMBER: _builtins.int
+    WEEKLY_FIELD_NUMBER: _builtins.int
+    MONTHLY_FIELD_NUMBER: _builtins.int
+    YEARLY_FIELD_NUMBER: _builtins.int
+    last: _builtins.int
+    hourly: _builtins.int
+    daily: _builtins.int
+    weekly: _builtins.int
+    monthly: _builtins.int
+    yearly: _builtins.int
+    def __init__(
+        self,
+        *,
+        last: _builtins.int = ...,
+        hourly: _builtins.int = ...,
+        daily: _builtins.int = ...,
+        weekly: _builtins.int = ...,
+        monthly: _builtins.int = ...,
+        yearly: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["daily", b"daily", "hourly", b"hourly", "last", b"last", "monthly", b"monthly", "weekly", b"weekly", "yearly", b"yearly"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Retention: _TypeAlias = Retention  # noqa: Y015
+
+@_typing.final
+class RestoreTest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SCHEDULE_FIELD_NUMBER: _builtins.int
+    JOB_FIELD_NUMBER: _builtins.int
+    schedule: _builtins.str
+    job: _builtins.str
+    def __init__(
+        self,
+        *,
+        schedule: _builtins.str = ...,
+        job: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["job", b"job", "schedule", b"schedule"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RestoreTest: _TypeAlias = RestoreTest  # noqa: Y015
+
+@_typing.final
+class BackupSchedule(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SCHEDULE_FIELD_NUMBER: _builtins.int
+    TIME_ZONE_FIELD_NUMBER: _builtins.int
+    KEEP_FIELD_NUMBER: _builtins.int
+    DEADLINE_FIELD_NUMBER: _builtins.int
+    RESTORE_TEST_FIELD_NUMBER: _builtins.int
+    schedule: _builtins.str
+    time_zone: _builtins.str
+    @_builtins.property
+    def keep(self) -> Global___Retention: ...
+    @_builtins.property
+    def deadline(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def restore_test(self) -> Global___RestoreTest: ...
+    def __init__(
+        self,
+        *,
+        schedule: _builtins.str = ...,
+        time_zone: _builtins.str = ...,
+        keep: Global___Retention | None = ...,
+        deadline: _duration_pb2.Duration | None = ...,
+        restore_test: Global___RestoreTest | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["deadline", b"deadline", "keep", b"keep", "restore_test", b"restore_test"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["deadline", b"deadline", "keep", b"keep", "restore_test", b"restore_test", "schedule", b"schedule", "time_zone", b"time_zone"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BackupSchedule: _TypeAlias = BackupSchedule  # noqa: Y015
+
+@_typing.final
+class BackupHook(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    JOB_FIELD_NUMBER: _builtins.int
+    job: _builtins.str
+    def __init__(
+        self,
+        *,
+        job: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["job", b"job"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BackupHook: _TypeAlias = BackupHook  # noqa: Y015
+
+@_typing.final
+class BackupPolicy(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SCHEDULE_FIELD_NUMBER: _builtins.int
+    TIME_ZONE_FIELD_NUMBER: _builtins.int
+    KEEP_FIELD_NUMBER: _builtins.int
+    DEADLINE_FIELD_NUMBER: _builtins.int
+    RESTORE_TEST_FIELD_NUMBER: _builtins.int
+    TARGET_FIELD_NUMBER: _builtins.int
+    BEFORE_FIELD_NUMBER: _builtins.int
+    LIVE_FIELD_NUMBER: _builtins.int
+    COPY_OF_FIELD_NUMBER: _builtins.int
+    schedule: _builtins.str
+    time_zone: _builtins.str
+    target: _builtins.str
+    live: _builtins.bool
+    copy_of: _builtins.str
+    @_builtins.property
+    def keep(self) -> Global___Retention: ...
+    @_builtins.property
+    def deadline(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def restore_test(self) -> Global___RestoreTest: ...
+    @_builtins.property
+    def before(self) -> Global___BackupHook: ...
+    def __init__(
+        self,
+        *,
+        schedule: _builtins.str = ...,
+        time_zone: _builtins.str = ...,
+        keep: Global___Retention | None = ...,
+        deadline: _duration_pb2.Duration | None = ...,
+        restore_test: Global___RestoreTest | None = ...,
+        target: _builtins.str = ...,
+        before: Global___BackupHook | None = ...,
+        live: _builtins.bool = ...,
+        copy_of: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "before", b"before", "deadline", b"deadline", "keep", b"keep", "restore_test", b"restore_test"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "before", b"before", "copy_of", b"copy_of", "deadline", b"deadline", "keep", b"keep", "live", b"live", "restore_test", b"restore_test", "schedule", b"schedule", "target", b"target", "time_zone", b"time_zone"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__before: _TypeAlias = _typing.Literal["before"]  # noqa: Y015
+    _WhichOneofArgType__before: _TypeAlias = _typing.Literal["_before", b"_before"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__before) -> _WhichOneofReturnType__before | None: ...
+
+Global___BackupPolicy: _TypeAlias = BackupPolicy  # noqa: Y015
+
+@_typing.final
+class Snapshot(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ID_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    SERIES_FIELD_NUMBER: _builtins.int
+    SIZE_FIELD_NUMBER: _builtins.int
+    ADDED_FIELD_NUMBER: _builtins.int
+    TAGS_FIELD_NUMBER: _builtins.int
+    id: _builtins.str
+    series: _builtins.str
+    size: _builtins.int
+    added: _builtins.int
+    @_builtins.property
+    def created_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def tags(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        id: _builtins.str = ...,
+        created_at: _timestamp_pb2.Timestamp | None = ...,
+        series: _builtins.str = ...,
+        size: _builtins.int = ...,
+        added: _builtins.int = ...,
+        tags: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["created_at", b"created_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["added", b"added", "created_at", b"created_at", "id", b"id", "series", b"series", "size", b"size", "tags", b"tags"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Snapshot: _TypeAlias = Snapshot  # noqa: Y015
+
+@_typing.final
+class BackupRun(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ID_FIELD_NUMBER: _builtins.int
+    ACTION_FIELD_NUMBER: _builtins.int
+    PHASE_FIELD_NUMBER: _builtins.int
+    STARTED_AT_FIELD_NUMBER: _builtins.int
+    ENDED_AT_FIELD_NUMBER: _builtins.int
+    DEADLINE_FIELD_NUMBER: _builtins.int
+    TARGET_FIELD_NUMBER: _builtins.int
+    SOURCE_FIELD_NUMBER: _builtins.int
+    REPOSITORY_FIELD_NUMBER: _builtins.int
+    CREATES_FIELD_NUMBER: _builtins.int
+    VOLUME_ID_FIELD_NUMBER: _builtins.int
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    NODE_NAME_FIELD_NUMBER: _builtins.int
+    COPY_ID_FIELD_NUMBER: _builtins.int
+    JOB_FIELD_NUMBER: _builtins.int
+    SNAPSHOT_FIELD_NUMBER: _builtins.int
+    PERCENT_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    id: _builtins.str
+    action: Global___BackupAction.ValueType
+    phase: Global___BackupPhase.ValueType
+    target: _builtins.str
+    source: _builtins.str
+    repository: _builtins.str
+    creates: _builtins.bool
+    volume_id: _builtins.str
+    node_id: _builtins.str
+    node_name: _builtins.str
+    copy_id: _builtins.str
+    job: _builtins.str
+    percent: _builtins.int
+    message: _builtins.str
+    @_builtins.property
+    def started_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def ended_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def deadline(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def snapshot(self) -> Global___Snapshot: ...
+    def __init__(
+        self,
+        *,
+        id: _builtins.str = ...,
+        action: Global___BackupAction.ValueType = ...,
+        phase: Global___BackupPhase.ValueType = ...,
+        started_at: _timestamp_pb2.Timestamp | None = ...,
+        ended_at: _timestamp_pb2.Timestamp | None = ...,
+        deadline: _timestamp_pb2.Timestamp | None = ...,
+        target: _builtins.str = ...,
+        source: _builtins.str = ...,
+        repository: _builtins.str = ...,
+        creates: _builtins.bool = ...,
+        volume_id: _builtins.str = ...,
+        node_id: _builtins.str = ...,
+        node_name: _builtins.str = ...,
+        copy_id: _builtins.str = ...,
+        job: _builtins.str = ...,
+        snapshot: Global___Snapshot | None = ...,
+        percent: _builtins.int = ...,
+        message: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_deadline", b"_deadline", "_ended_at", b"_ended_at", "_snapshot", b"_snapshot", "deadline", b"deadline", "ended_at", b"ended_at", "snapshot", b"snapshot", "started_at", b"started_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_deadline", b"_deadline", "_ended_at", b"_ended_at", "_snapshot", b"_snapshot", "action", b"action", "copy_id", b"copy_id", "creates", b"creates", "deadline", b"deadline", "ended_at", b"ended_at", "id", b"id", "job", b"job", "message", b"message", "node_id", b"node_id", "node_name", b"node_name", "percent", b"percent", "phase", b"phase", "repository", b"repository", "snapshot", b"snapshot", "source", b"source", "started_at", b"started_at", "target", b"target", "volume_id", b"volume_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__deadline: _TypeAlias = _typing.Literal["deadline"]  # noqa: Y015
+    _WhichOneofArgType__deadline: _TypeAlias = _typing.Literal["_deadline", b"_deadline"]  # noqa: Y015
+    _WhichOneofReturnType__ended_at: _TypeAlias = _typing.Literal["ended_at"]  # noqa: Y015
+    _WhichOneofArgType__ended_at: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at"]  # noqa: Y015
+    _WhichOneofReturnType__snapshot: _TypeAlias = _typing.Literal["snapshot"]  # noqa: Y015
+    _WhichOneofArgType__snapshot: _TypeAlias = _typing.Literal["_snapshot", b"_snapshot"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__deadline) -> _WhichOneofReturnType__deadline | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__ended_at) -> _WhichOneofReturnType__ended_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__snapshot) -> _WhichOneofReturnType__snapshot | None: ...
+
+Global___BackupRun: _TypeAlias = BackupRun  # noqa: Y015
+
+@_typing.final
+class BackupStatus(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SERIES_FIELD_NUMBER: _builtins.int
+    RUNS_FIELD_NUMBER: _builtins.int
+    BACKED_UP_FIELD_NUMBER: _builtins.int
+    TESTED_AT_FIELD_NUMBER: _builtins.int
+    series: _builtins.str
+    @_builtins.property
+    def runs(self) -> _containers.RepeatedCompositeFieldContainer[Global___BackupRun]: ...
+    @_builtins.property
+    def backed_up(self) -> Global___BackupRun: ...
+    @_builtins.property
+    def tested_at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        series: _builtins.str = ...,
+        runs: _abc.Iterable[Global___BackupRun] | None = ...,
+        backed_up: Global___BackupRun | None = ...,
+        tested_at: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_backed_up", b"_backed_up", "_tested_at", b"_tested_at", "backed_up", b"backed_up", "tested_at", b"tested_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_backed_up", b"_backed_up", "_tested_at", b"_tested_at", "backed_up", b"backed_up", "runs", b"runs", "series", b"series", "tested_at", b"tested_at"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__backed_up: _TypeAlias = _typing.Literal["backed_up"]  # noqa: Y015
+    _WhichOneofArgType__backed_up: _TypeAlias = _typing.Literal["_backed_up", b"_backed_up"]  # noqa: Y015
+    _WhichOneofReturnType__tested_at: _TypeAlias = _typing.Literal["tested_at"]  # noqa: Y015
+    _WhichOneofArgType__tested_at: _TypeAlias = _typing.Literal["_tested_at", b"_tested_at"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__backed_up) -> _WhichOneofReturnType__backed_up | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__tested_at) -> _WhichOneofReturnType__tested_at | None: ...
+
+Global___BackupStatus: _TypeAlias = BackupStatus  # noqa: Y015
+
+@_typing.final
+class BackupView(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    TARGET_FIELD_NUMBER: _builtins.int
+    SOURCE_FIELD_NUMBER: _builtins.int
+    STATUS_FIELD_NUMBER: _builtins.int
+    NEXT_AT_FIELD_NUMBER: _builtins.int
+    BLOCKER_FIELD_NUMBER: _builtins.int
+    target: _builtins.str
+    source: _builtins.str
+    blocker: _builtins.str
+    @_builtins.property
+    def status(self) -> Global___BackupStatus: ...
+    @_builtins.property
+    def next_at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        target: _builtins.str = ...,
+        source: _builtins.str = ...,
+        status: Global___BackupStatus | None = ...,
+        next_at: _timestamp_pb2.Timestamp | None = ...,
+        blocker: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_next_at", b"_next_at", "next_at", b"next_at", "status", b"status"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_next_at", b"_next_at", "blocker", b"blocker", "next_at", b"next_at", "source", b"source", "status", b"status", "target", b"target"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__next_at: _TypeAlias = _typing.Literal["next_at"]  # noqa: Y015
+    _WhichOneofArgType__next_at: _TypeAlias = _typing.Literal["_next_at", b"_next_at"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__next_at) -> _WhichOneofReturnType__next_at | None: ...
+
+Global___BackupView: _TypeAlias = BackupView  # noqa: Y015
+
+@_typing.final
+class BackupPlan(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    RUN_FIELD_NUMBER: _builtins.int
+    TASKS_FIELD_NUMBER: _builtins.int
+    WARNINGS_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    name: _builtins.str
+    @_builtins.property
+    def run(self) -> Global___BackupRun: ...
+    @_builtins.property
+    def tasks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        changed: _builtins.bool = ...,
+        name: _builtins.str = ...,
+        run: Global___BackupRun | None = ...,
+        tasks: _abc.Iterable[_builtins.str] | None = ...,
+        warnings: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_run", b"_run", "run", b"run"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_run", b"_run", "changed", b"changed", "name", b"name", "run", b"run", "tasks", b"tasks", "warnings", b"warnings"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__run: _TypeAlias = _typing.Literal["run"]  # noqa: Y015
+    _WhichOneofArgType__run: _TypeAlias = _typing.Literal["_run", b"_run"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__run) -> _WhichOneofReturnType__run | None: ...
+
+Global___BackupPlan: _TypeAlias = BackupPlan  # noqa: Y015
+
+@_typing.final
+class BackupOrder(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STEP_FIELD_NUMBER: _builtins.int
+    RUN_FIELD_NUMBER: _builtins.int
+    TARGET_FIELD_NUMBER: _builtins.int
+    SERIES_FIELD_NUMBER: _builtins.int
+    KEEP_FIELD_NUMBER: _builtins.int
+    MAY_CREATE_FIELD_NUMBER: _builtins.int
+    step: Global___BackupStep.ValueType
+    target: _builtins.bytes
+    series: _builtins.str
+    may_create: _builtins.bool
+    @_builtins.property
+    def run(self) -> Global___BackupRun: ...
+    @_builtins.property
+    def keep(self) -> Global___Retention: ...
+    def __init__(
+        self,
+        *,
+        step: Global___BackupStep.ValueType = ...,
+        run: Global___BackupRun | None = ...,
+        target: _builtins.bytes = ...,
+        series: _builtins.str = ...,
+        keep: Global___Retention | None = ...,
+        may_create: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["keep", b"keep", "run", b"run"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["keep", b"keep", "may_create", b"may_create", "run", b"run", "series", b"series", "step", b"step", "target", b"target"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BackupOrder: _TypeAlias = BackupOrder  # noqa: Y015
+
+@_typing.final
+class BackupReport(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    DONE_FIELD_NUMBER: _builtins.int
+    PERCENT_FIELD_NUMBER: _builtins.int
+    SNAPSHOTS_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    done: _builtins.bool
+    percent: _builtins.int
+    message: _builtins.str
+    @_builtins.property
+    def snapshots(self) -> _containers.RepeatedCompositeFieldContainer[Global___Snapshot]: ...
+    def __init__(
+        self,
+        *,
+        done: _builtins.bool = ...,
+        percent: _builtins.int = ...,
+        snapshots: _abc.Iterable[Global___Snapshot] | None = ...,
+        message: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["done", b"done", "message", b"message", "percent", b"percent", "snapshots", b"snapshots"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BackupReport: _TypeAlias = BackupReport  # noqa: Y015
+
+@_typing.final
+class BeginBackupRun(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    RUN_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    @_builtins.property
+    def run(self) -> Global___BackupRun: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        run: Global___BackupRun | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["run", b"run"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "run", b"run"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BeginBackupRun: _TypeAlias = BeginBackupRun  # noqa: Y015
+
+@_typing.final
+class SetBackupRun(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    RUN_FIELD_NUMBER: _builtins.int
+    EXPECTED_FIELD_NUMBER: _builtins.int
+    NOW_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    expected: Global___BackupPhase.ValueType
+    @_builtins.property
+    def run(self) -> Global___BackupRun: ...
+    @_builtins.property
+    def now(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        run: Global___BackupRun | None = ...,
+        expected: Global___BackupPhase.ValueType = ...,
+        now: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["now", b"now", "run", b"run"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected", b"expected", "name", b"name", "now", b"now", "run", b"run"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetBackupRun: _TypeAlias = SetBackupRun  # noqa: Y015
+
+@_typing.final
+class TakeOver(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TakeOver: _TypeAlias = TakeOver  # noqa: Y015
+
+@_typing.final
 class TaskTemplate(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2954,6 +3550,7 @@ class ServiceSpec(_message.Message):
     EXPORT_TO_FIELD_NUMBER: _builtins.int
     KEEP_IMAGE_VOLUMES_FIELD_NUMBER: _builtins.int
     DISPOSABLE_PATHS_FIELD_NUMBER: _builtins.int
+    SLOT_BACKUP_FIELD_NUMBER: _builtins.int
     image: _builtins.str
     user: _builtins.str
     working_dir: _builtins.str
@@ -3048,6 +3645,8 @@ class ServiceSpec(_message.Message):
     def export_to(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def disposable_paths(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def slot_backup(self) -> Global___BackupPolicy: ...
     def __init__(
         self,
         *,
@@ -3112,10 +3711,11 @@ class ServiceSpec(_message.Message):
         export_to: _abc.Iterable[_builtins.str] | None = ...,
         keep_image_volumes: _builtins.bool | None = ...,
         disposable_paths: _abc.Iterable[_builtins.str] | None = ...,
+        slot_backup: Global___BackupPolicy | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_keep_image_volumes", b"_keep_image_volumes", "_one_off", b"_one_off", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "autoscale", b"autoscale", "drain_delay", b"drain_delay", "health", b"health", "identity", b"identity", "job", b"job", "keep_image_volumes", b"keep_image_volumes", "one_off", b"one_off", "placement", b"placement", "proxy", b"proxy", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "stop_grace_period", b"stop_grace_period", "traffic_policy", b"traffic_policy", "update", b"update"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_keep_image_volumes", b"_keep_image_volumes", "_one_off", b"_one_off", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_slot_backup", b"_slot_backup", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "autoscale", b"autoscale", "drain_delay", b"drain_delay", "health", b"health", "identity", b"identity", "job", b"job", "keep_image_volumes", b"keep_image_volumes", "one_off", b"one_off", "placement", b"placement", "proxy", b"proxy", "registry_auth", b"registry_auth", "resources", b"resources", "restart", b"restart", "security", b"security", "slot_backup", b"slot_backup", "stop_grace_period", b"stop_grace_period", "traffic_policy", b"traffic_policy", "update", b"update"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_keep_image_volumes", b"_keep_image_volumes", "_one_off", b"_one_off", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "disposable_paths", b"disposable_paths", "drain_delay", b"drain_delay", "env", b"env", "export_to", b"export_to", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "job", b"job", "keep_image_volumes", b"keep_image_volumes", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "mtls", b"mtls", "name", b"name", "network_mode", b"network_mode", "one_off", b"one_off", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "traffic_policy", b"traffic_policy", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale", "_health", b"_health", "_identity", b"_identity", "_job", b"_job", "_keep_image_volumes", b"_keep_image_volumes", "_one_off", b"_one_off", "_proxy", b"_proxy", "_registry_auth", b"_registry_auth", "_slot_backup", b"_slot_backup", "_traffic_policy", b"_traffic_policy", "_update", b"_update", "affinity", b"affinity", "aliases", b"aliases", "allow_from", b"allow_from", "architectures", b"architectures", "args", b"args", "autoscale", b"autoscale", "command", b"command", "configs", b"configs", "depends_on", b"depends_on", "disposable_paths", b"disposable_paths", "drain_delay", b"drain_delay", "env", b"env", "export_to", b"export_to", "extra_hosts", b"extra_hosts", "health", b"health", "host_ipc", b"host_ipc", "host_pid", b"host_pid", "hostname", b"hostname", "hostname_aliases", b"hostname_aliases", "identity", b"identity", "image", b"image", "init", b"init", "job", b"job", "keep_image_volumes", b"keep_image_volumes", "labels", b"labels", "mode", b"mode", "mounts", b"mounts", "mtls", b"mtls", "name", b"name", "network_mode", b"network_mode", "one_off", b"one_off", "oom_score_adj", b"oom_score_adj", "open_ports", b"open_ports", "placeholders", b"placeholders", "placement", b"placement", "ports", b"ports", "preempts", b"preempts", "priority", b"priority", "proxy", b"proxy", "pull", b"pull", "pushed", b"pushed", "registry_auth", b"registry_auth", "registry_secret", b"registry_secret", "replicas", b"replicas", "resolve", b"resolve", "resources", b"resources", "restart", b"restart", "routes", b"routes", "secrets", b"secrets", "security", b"security", "shm_size", b"shm_size", "sidecars", b"sidecars", "slot_backup", b"slot_backup", "slot_order", b"slot_order", "stack", b"stack", "stateful", b"stateful", "stop_grace_period", b"stop_grace_period", "stop_signal", b"stop_signal", "traffic_policy", b"traffic_policy", "update", b"update", "user", b"user", "working_dir", b"working_dir"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__autoscale: _TypeAlias = _typing.Literal["autoscale"]  # noqa: Y015
     _WhichOneofArgType__autoscale: _TypeAlias = _typing.Literal["_autoscale", b"_autoscale"]  # noqa: Y015
@@ -3133,6 +3733,8 @@ class ServiceSpec(_message.Message):
     _WhichOneofArgType__proxy: _TypeAlias = _typing.Literal["_proxy", b"_proxy"]  # noqa: Y015
     _WhichOneofReturnType__registry_auth: _TypeAlias = _typing.Literal["registry_auth"]  # noqa: Y015
     _WhichOneofArgType__registry_auth: _TypeAlias = _typing.Literal["_registry_auth", b"_registry_auth"]  # noqa: Y015
+    _WhichOneofReturnType__slot_backup: _TypeAlias = _typing.Literal["slot_backup"]  # noqa: Y015
+    _WhichOneofArgType__slot_backup: _TypeAlias = _typing.Literal["_slot_backup", b"_slot_backup"]  # noqa: Y015
     _WhichOneofReturnType__traffic_policy: _TypeAlias = _typing.Literal["traffic_policy"]  # noqa: Y015
     _WhichOneofArgType__traffic_policy: _TypeAlias = _typing.Literal["_traffic_policy", b"_traffic_policy"]  # noqa: Y015
     _WhichOneofReturnType__update: _TypeAlias = _typing.Literal["update"]  # noqa: Y015
@@ -3153,6 +3755,8 @@ class ServiceSpec(_message.Message):
     def WhichOneof(self, oneof_group: _WhichOneofArgType__proxy) -> _WhichOneofReturnType__proxy | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__registry_auth) -> _WhichOneofReturnType__registry_auth | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__slot_backup) -> _WhichOneofReturnType__slot_backup | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__traffic_policy) -> _WhichOneofReturnType__traffic_policy | None: ...
     @_typing.overload
@@ -4087,9 +4691,11 @@ class SecretSpec(_message.Message):
     EXPORT_TO_FIELD_NUMBER: _builtins.int
     FROM__FIELD_NUMBER: _builtins.int
     DELAY_FIELD_NUMBER: _builtins.int
+    BACKUP_TARGET_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     keep_versions: _builtins.int
     from_: _builtins.str
+    backup_target: _builtins.bool
     @_builtins.property
     def labels(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     @_builtins.property
@@ -4105,10 +4711,11 @@ class SecretSpec(_message.Message):
         export_to: _abc.Iterable[_builtins.str] | None = ...,
         from_: _builtins.str = ...,
         delay: _duration_pb2.Duration | None = ...,
+        backup_target: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["delay", b"delay", "export_to", b"export_to", "from_", b"from_", "keep_versions", b"keep_versions", "labels", b"labels", "name", b"name"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backup_target", b"backup_target", "delay", b"delay", "export_to", b"export_to", "from_", b"from_", "keep_versions", b"keep_versions", "labels", b"labels", "name", b"name"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4621,6 +5228,7 @@ class VolumeSpec(_message.Message):
     MODE_FIELD_NUMBER: _builtins.int
     SHARED_FIELD_NUMBER: _builtins.int
     LABELS_FIELD_NUMBER: _builtins.int
+    BACKUP_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     driver: _builtins.str
     node: _builtins.str
@@ -4632,6 +5240,8 @@ class VolumeSpec(_message.Message):
     def options(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     @_builtins.property
     def labels(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
+    @_builtins.property
+    def backup(self) -> Global___BackupPolicy: ...
     def __init__(
         self,
         *,
@@ -4644,12 +5254,15 @@ class VolumeSpec(_message.Message):
         mode: _builtins.str = ...,
         shared: _builtins.bool = ...,
         labels: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
+        backup: Global___BackupPolicy | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_backup", b"_backup", "backup", b"backup"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["driver", b"driver", "gid", b"gid", "labels", b"labels", "mode", b"mode", "name", b"name", "node", b"node", "options", b"options", "shared", b"shared", "uid", b"uid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_backup", b"_backup", "backup", b"backup", "driver", b"driver", "gid", b"gid", "labels", b"labels", "mode", b"mode", "name", b"name", "node", b"node", "options", b"options", "shared", b"shared", "uid", b"uid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__backup: _TypeAlias = _typing.Literal["backup"]  # noqa: Y015
+    _WhichOneofArgType__backup: _TypeAlias = _typing.Literal["_backup", b"_backup"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__backup) -> _WhichOneofReturnType__backup | None: ...
 
 Global___VolumeSpec: _TypeAlias = VolumeSpec  # noqa: Y015
 
@@ -4672,6 +5285,7 @@ class Volume(_message.Message):
     DATA_FIELD_NUMBER: _builtins.int
     COPIES_FIELD_NUMBER: _builtins.int
     HOLD_FIELD_NUMBER: _builtins.int
+    BACKUPS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     node_id: _builtins.str
@@ -4696,6 +5310,8 @@ class Volume(_message.Message):
     def copies(self) -> _containers.RepeatedCompositeFieldContainer[Global___VolumeCopy]: ...
     @_builtins.property
     def hold(self) -> Global___VolumeHold: ...
+    @_builtins.property
+    def backups(self) -> Global___BackupStatus: ...
     def __init__(
         self,
         *,
@@ -4714,11 +5330,14 @@ class Volume(_message.Message):
         data: Global___DataState.ValueType = ...,
         copies: _abc.Iterable[Global___VolumeCopy] | None = ...,
         hold: Global___VolumeHold | None = ...,
+        backups: Global___BackupStatus | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_hold", b"_hold", "_move", b"_move", "_provenance", b"_provenance", "_traits", b"_traits", "created_at", b"created_at", "hold", b"hold", "move", b"move", "provenance", b"provenance", "spec", b"spec", "traits", b"traits", "updated_at", b"updated_at"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_backups", b"_backups", "_hold", b"_hold", "_move", b"_move", "_provenance", b"_provenance", "_traits", b"_traits", "backups", b"backups", "created_at", b"created_at", "hold", b"hold", "move", b"move", "provenance", b"provenance", "spec", b"spec", "traits", b"traits", "updated_at", b"updated_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_hold", b"_hold", "_move", b"_move", "_provenance", b"_provenance", "_traits", b"_traits", "copies", b"copies", "created_at", b"created_at", "data", b"data", "hold", b"hold", "id", b"id", "leftovers", b"leftovers", "move", b"move", "node_id", b"node_id", "node_name", b"node_name", "provenance", b"provenance", "removing", b"removing", "spec", b"spec", "traits", b"traits", "updated_at", b"updated_at", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_backups", b"_backups", "_hold", b"_hold", "_move", b"_move", "_provenance", b"_provenance", "_traits", b"_traits", "backups", b"backups", "copies", b"copies", "created_at", b"created_at", "data", b"data", "hold", b"hold", "id", b"id", "leftovers", b"leftovers", "move", b"move", "node_id", b"node_id", "node_name", b"node_name", "provenance", b"provenance", "removing", b"removing", "spec", b"spec", "traits", b"traits", "updated_at", b"updated_at", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__backups: _TypeAlias = _typing.Literal["backups"]  # noqa: Y015
+    _WhichOneofArgType__backups: _TypeAlias = _typing.Literal["_backups", b"_backups"]  # noqa: Y015
     _WhichOneofReturnType__hold: _TypeAlias = _typing.Literal["hold"]  # noqa: Y015
     _WhichOneofArgType__hold: _TypeAlias = _typing.Literal["_hold", b"_hold"]  # noqa: Y015
     _WhichOneofReturnType__move: _TypeAlias = _typing.Literal["move"]  # noqa: Y015
@@ -4727,6 +5346,8 @@ class Volume(_message.Message):
     _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
     _WhichOneofReturnType__traits: _TypeAlias = _typing.Literal["traits"]  # noqa: Y015
     _WhichOneofArgType__traits: _TypeAlias = _typing.Literal["_traits", b"_traits"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__backups) -> _WhichOneofReturnType__backups | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__hold) -> _WhichOneofReturnType__hold | None: ...
     @_typing.overload
@@ -6426,6 +7047,7 @@ class ClusterSpec(_message.Message):
     LINK_NETWORK_FIELD_NUMBER: _builtins.int
     BORDER_PORT_FIELD_NUMBER: _builtins.int
     PROTECT_NODES_FIELD_NUMBER: _builtins.int
+    STATE_BACKUP_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     mesh_network: _builtins.str
     task_network: _builtins.str
@@ -6461,6 +7083,8 @@ class ClusterSpec(_message.Message):
     def extra_task_networks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def identity_lifetime(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def state_backup(self) -> Global___BackupSchedule: ...
     def __init__(
         self,
         *,
@@ -6490,12 +7114,15 @@ class ClusterSpec(_message.Message):
         link_network: _builtins.str = ...,
         border_port: _builtins.int = ...,
         protect_nodes: _builtins.bool = ...,
+        state_backup: Global___BackupSchedule | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "node_down_after", b"node_down_after"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "node_down_after", b"node_down_after", "state_backup", b"state_backup"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "protect_nodes", b"protect_nodes", "raft_port", b"raft_port", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "protect_nodes", b"protect_nodes", "raft_port", b"raft_port", "state_backup", b"state_backup", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__state_backup: _TypeAlias = _typing.Literal["state_backup"]  # noqa: Y015
+    _WhichOneofArgType__state_backup: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__state_backup) -> _WhichOneofReturnType__state_backup | None: ...
 
 Global___ClusterSpec: _TypeAlias = ClusterSpec  # noqa: Y015
 
@@ -6535,6 +7162,7 @@ class Cluster(_message.Message):
     IDENTITY_CA_FIELD_NUMBER: _builtins.int
     FORMER_PEERS_FIELD_NUMBER: _builtins.int
     RESTORED_AT_FIELD_NUMBER: _builtins.int
+    BACKUPS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     ca_certificate: _builtins.str
@@ -6554,6 +7182,8 @@ class Cluster(_message.Message):
     def former_peers(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     @_builtins.property
     def restored_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def backups(self) -> Global___BackupStatus: ...
     def __init__(
         self,
         *,
@@ -6569,11 +7199,14 @@ class Cluster(_message.Message):
         identity_ca: Global___IdentityCa | None = ...,
         former_peers: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         restored_at: _timestamp_pb2.Timestamp | None = ...,
+        backups: Global___BackupStatus | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "_restored_at", b"_restored_at", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "identity_ca", b"identity_ca", "provenance", b"provenance", "restored_at", b"restored_at", "spec", b"spec"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_backups", b"_backups", "_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "_restored_at", b"_restored_at", "backups", b"backups", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "identity_ca", b"identity_ca", "provenance", b"provenance", "restored_at", b"restored_at", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "_restored_at", b"_restored_at", "ca_certificate", b"ca_certificate", "ca_key", b"ca_key", "ca_rotation", b"ca_rotation", "ca_step", b"ca_step", "created_at", b"created_at", "former_peers", b"former_peers", "id", b"id", "identity_ca", b"identity_ca", "provenance", b"provenance", "restored_at", b"restored_at", "spec", b"spec", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_backups", b"_backups", "_ca_rotation", b"_ca_rotation", "_identity_ca", b"_identity_ca", "_provenance", b"_provenance", "_restored_at", b"_restored_at", "backups", b"backups", "ca_certificate", b"ca_certificate", "ca_key", b"ca_key", "ca_rotation", b"ca_rotation", "ca_step", b"ca_step", "created_at", b"created_at", "former_peers", b"former_peers", "id", b"id", "identity_ca", b"identity_ca", "provenance", b"provenance", "restored_at", b"restored_at", "spec", b"spec", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__backups: _TypeAlias = _typing.Literal["backups"]  # noqa: Y015
+    _WhichOneofArgType__backups: _TypeAlias = _typing.Literal["_backups", b"_backups"]  # noqa: Y015
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015
     _WhichOneofReturnType__identity_ca: _TypeAlias = _typing.Literal["identity_ca"]  # noqa: Y015
@@ -6582,6 +7215,8 @@ class Cluster(_message.Message):
     _WhichOneofArgType__provenance: _TypeAlias = _typing.Literal["_provenance", b"_provenance"]  # noqa: Y015
     _WhichOneofReturnType__restored_at: _TypeAlias = _typing.Literal["restored_at"]  # noqa: Y015
     _WhichOneofArgType__restored_at: _TypeAlias = _typing.Literal["_restored_at", b"_restored_at"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__backups) -> _WhichOneofReturnType__backups | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__ca_rotation) -> _WhichOneofReturnType__ca_rotation | None: ...
     @_typing.overload
@@ -9930,11 +10565,13 @@ class StartRun(_message.Message):
     IMAGE_FIELD_NUMBER: _builtins.int
     ARCHITECTURES_FIELD_NUMBER: _builtins.int
     PUSHED_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
     service: _builtins.str
     key: _builtins.str
     started_by: _builtins.str
     image: _builtins.str
     pushed: _builtins.bool
+    node: _builtins.str
     @_builtins.property
     def scheduled_at(self) -> _timestamp_pb2.Timestamp: ...
     @_builtins.property
@@ -9964,10 +10601,11 @@ class StartRun(_message.Message):
         image: _builtins.str = ...,
         architectures: _abc.Iterable[_builtins.str] | None = ...,
         pushed: _builtins.bool = ...,
+        node: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_expected", b"_expected", "_scheduled_at", b"_scheduled_at", "calendar", b"calendar", "expected", b"expected", "now", b"now", "scheduled_at", b"scheduled_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_expected", b"_expected", "_scheduled_at", b"_scheduled_at", "architectures", b"architectures", "args", b"args", "calendar", b"calendar", "env", b"env", "expected", b"expected", "image", b"image", "key", b"key", "now", b"now", "pushed", b"pushed", "scheduled_at", b"scheduled_at", "service", b"service", "started_by", b"started_by"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_calendar", b"_calendar", "_expected", b"_expected", "_scheduled_at", b"_scheduled_at", "architectures", b"architectures", "args", b"args", "calendar", b"calendar", "env", b"env", "expected", b"expected", "image", b"image", "key", b"key", "node", b"node", "now", b"now", "pushed", b"pushed", "scheduled_at", b"scheduled_at", "service", b"service", "started_by", b"started_by"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__calendar: _TypeAlias = _typing.Literal["calendar"]  # noqa: Y015
     _WhichOneofArgType__calendar: _TypeAlias = _typing.Literal["_calendar", b"_calendar"]  # noqa: Y015
@@ -10387,6 +11025,9 @@ class Command(_message.Message):
     BEGIN_VOLUME_MOVE_FIELD_NUMBER: _builtins.int
     SET_VOLUME_MOVE_FIELD_NUMBER: _builtins.int
     CANCEL_VOLUME_MOVE_FIELD_NUMBER: _builtins.int
+    BEGIN_BACKUP_RUN_FIELD_NUMBER: _builtins.int
+    SET_BACKUP_RUN_FIELD_NUMBER: _builtins.int
+    TAKE_OVER_FIELD_NUMBER: _builtins.int
     FORGET_VOLUME_LEFTOVER_FIELD_NUMBER: _builtins.int
     LOCK_SECRET_KEYS_FIELD_NUMBER: _builtins.int
     SET_IMAGE_PRUNING_FIELD_NUMBER: _builtins.int
@@ -10550,6 +11191,12 @@ class Command(_message.Message):
     def set_volume_move(self) -> Global___SetVolumeMove: ...
     @_builtins.property
     def cancel_volume_move(self) -> Global___CancelVolumeMove: ...
+    @_builtins.property
+    def begin_backup_run(self) -> Global___BeginBackupRun: ...
+    @_builtins.property
+    def set_backup_run(self) -> Global___SetBackupRun: ...
+    @_builtins.property
+    def take_over(self) -> Global___TakeOver: ...
     @_builtins.property
     def forget_volume_leftover(self) -> Global___ForgetVolumeLeftover: ...
     @_builtins.property
@@ -10717,6 +11364,9 @@ class Command(_message.Message):
         begin_volume_move: Global___BeginVolumeMove | None = ...,
         set_volume_move: Global___SetVolumeMove | None = ...,
         cancel_volume_move: Global___CancelVolumeMove | None = ...,
+        begin_backup_run: Global___BeginBackupRun | None = ...,
+        set_backup_run: Global___SetBackupRun | None = ...,
+        take_over: Global___TakeOver | None = ...,
         forget_volume_leftover: Global___ForgetVolumeLeftover | None = ...,
         lock_secret_keys: Global___LockSecretKeys | None = ...,
         set_image_pruning: Global___SetImagePruning | None = ...,
@@ -10773,11 +11423,11 @@ class Command(_message.Message):
         set_file_import: Global___SetFileImport | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_backup_run", b"begin_backup_run", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_backup_run", b"set_backup_run", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "take_over", b"take_over", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_backup_run", b"begin_backup_run", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_backup_run", b"set_backup_run", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "take_over", b"take_over", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "queue_restart", "stop_service", "start_service", "set_stop_timeout", "attach_image_volumes", "put_image_tag", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "set_volume_data", "hold_volume", "resume_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_import", "remove_import", "put_custom_resource_definition", "remove_custom_resource_definition", "put_custom_resource", "remove_custom_resource", "set_custom_resource_status", "finish_custom_resource_deletion", "put_ranking", "expire_ranking", "remove_ranking", "put_admission_policy", "remove_admission_policy", "set_webhook_problem", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "forget_peer", "set_file_import", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "queue_restart", "stop_service", "start_service", "set_stop_timeout", "attach_image_volumes", "put_image_tag", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "set_volume_data", "hold_volume", "resume_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "begin_backup_run", "set_backup_run", "take_over", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_import", "remove_import", "put_custom_resource_definition", "remove_custom_resource_definition", "put_custom_resource", "remove_custom_resource", "set_custom_resource_status", "finish_custom_resource_deletion", "put_ranking", "expire_ranking", "remove_ranking", "put_admission_policy", "remove_admission_policy", "set_webhook_problem", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "forget_peer", "set_file_import", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 
@@ -14121,6 +14771,8 @@ Global___MemberView: _TypeAlias = MemberView  # noqa: Y015
 class ClusterView(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    STATE_BACKUP_FIELD_NUMBER: _builtins.int
+    RESTORED_AT_FIELD_NUMBER: _builtins.int
     ID_FIELD_NUMBER: _builtins.int
     SPEC_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
@@ -14164,6 +14816,10 @@ class ClusterView(_message.Message):
     """The number of ready nodes whose heartbeats are overdue, and why the leader waits for them."""
     silence: _builtins.str
     @_builtins.property
+    def state_backup(self) -> Global___BackupView: ...
+    @_builtins.property
+    def restored_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
     def spec(self) -> Global___ClusterSpec: ...
     @_builtins.property
     def created_at(self) -> _timestamp_pb2.Timestamp: ...
@@ -14188,6 +14844,8 @@ class ClusterView(_message.Message):
     def __init__(
         self,
         *,
+        state_backup: Global___BackupView | None = ...,
+        restored_at: _timestamp_pb2.Timestamp | None = ...,
         id: _builtins.str = ...,
         spec: Global___ClusterSpec | None = ...,
         version: _builtins.int = ...,
@@ -14214,16 +14872,24 @@ class ClusterView(_message.Message):
         identity_warnings: _abc.Iterable[_builtins.str] | None = ...,
         ca_peerings_left: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_store", b"_store", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "spec", b"spec", "store", b"store"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_restored_at", b"_restored_at", "_state_backup", b"_state_backup", "_store", b"_store", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "restored_at", b"restored_at", "spec", b"spec", "state_backup", b"state_backup", "store", b"store"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_store", b"_store", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_peerings_left", b"ca_peerings_left", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "identity_warnings", b"identity_warnings", "image_warnings", b"image_warnings", "index", b"index", "leader", b"leader", "managers", b"managers", "network_warnings", b"network_warnings", "networks", b"networks", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "services", b"services", "silence", b"silence", "spec", b"spec", "store", b"store", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_restored_at", b"_restored_at", "_state_backup", b"_state_backup", "_store", b"_store", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_peerings_left", b"ca_peerings_left", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "identity_warnings", b"identity_warnings", "image_warnings", b"image_warnings", "index", b"index", "leader", b"leader", "managers", b"managers", "network_warnings", b"network_warnings", "networks", b"networks", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "restored_at", b"restored_at", "services", b"services", "silence", b"silence", "spec", b"spec", "state_backup", b"state_backup", "store", b"store", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015
+    _WhichOneofReturnType__restored_at: _TypeAlias = _typing.Literal["restored_at"]  # noqa: Y015
+    _WhichOneofArgType__restored_at: _TypeAlias = _typing.Literal["_restored_at", b"_restored_at"]  # noqa: Y015
+    _WhichOneofReturnType__state_backup: _TypeAlias = _typing.Literal["state_backup"]  # noqa: Y015
+    _WhichOneofArgType__state_backup: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup"]  # noqa: Y015
     _WhichOneofReturnType__store: _TypeAlias = _typing.Literal["store"]  # noqa: Y015
     _WhichOneofArgType__store: _TypeAlias = _typing.Literal["_store", b"_store"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__ca_rotation) -> _WhichOneofReturnType__ca_rotation | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__restored_at) -> _WhichOneofReturnType__restored_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__state_backup) -> _WhichOneofReturnType__state_backup | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__store) -> _WhichOneofReturnType__store | None: ...
 
@@ -15485,6 +16151,7 @@ class VolumeView(_message.Message):
     USAGE_FIELD_NUMBER: _builtins.int
     TROUBLE_FIELD_NUMBER: _builtins.int
     NODE_LEFT_FIELD_NUMBER: _builtins.int
+    BACKUP_FIELD_NUMBER: _builtins.int
     trouble: _builtins.str
     node_left: _builtins.bool
     @_builtins.property
@@ -15495,6 +16162,8 @@ class VolumeView(_message.Message):
     def tasks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def usage(self) -> Global___VolumeUsage: ...
+    @_builtins.property
+    def backup(self) -> Global___BackupView: ...
     def __init__(
         self,
         *,
@@ -15504,13 +16173,19 @@ class VolumeView(_message.Message):
         usage: Global___VolumeUsage | None = ...,
         trouble: _builtins.str = ...,
         node_left: _builtins.bool = ...,
+        backup: Global___BackupView | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_usage", b"_usage", "usage", b"usage", "volume", b"volume"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_backup", b"_backup", "_usage", b"_usage", "backup", b"backup", "usage", b"usage", "volume", b"volume"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_usage", b"_usage", "node_left", b"node_left", "services", b"services", "tasks", b"tasks", "trouble", b"trouble", "usage", b"usage", "volume", b"volume"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_backup", b"_backup", "_usage", b"_usage", "backup", b"backup", "node_left", b"node_left", "services", b"services", "tasks", b"tasks", "trouble", b"trouble", "usage", b"usage", "volume", b"volume"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__backup: _TypeAlias = _typing.Literal["backup"]  # noqa: Y015
+    _WhichOneofArgType__backup: _TypeAlias = _typing.Literal["_backup", b"_backup"]  # noqa: Y015
     _WhichOneofReturnType__usage: _TypeAlias = _typing.Literal["usage"]  # noqa: Y015
     _WhichOneofArgType__usage: _TypeAlias = _typing.Literal["_usage", b"_usage"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__backup) -> _WhichOneofReturnType__backup | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__usage) -> _WhichOneofReturnType__usage | None: ...
 
 Global___VolumeView: _TypeAlias = VolumeView  # noqa: Y015
@@ -18240,6 +18915,195 @@ class CancelVolumeMoveResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___CancelVolumeMoveResponse: _TypeAlias = CancelVolumeMoveResponse  # noqa: Y015
+
+@_typing.final
+class RunBackupRequest(_message.Message):
+    """Starts a backup or a restore test of a volume, or of the state if `name` is empty, and returns at
+    once. `create` allows a new repository in place of one that is gone.
+    """
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    TEST_FIELD_NUMBER: _builtins.int
+    CREATE_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    test: _builtins.bool
+    create: _builtins.bool
+    dry_run: _builtins.bool
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        test: _builtins.bool = ...,
+        create: _builtins.bool = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["create", b"create", "dry_run", b"dry_run", "name", b"name", "test", b"test"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RunBackupRequest: _TypeAlias = RunBackupRequest  # noqa: Y015
+
+@_typing.final
+class CancelBackupRequest(_message.Message):
+    """Cancels the backup, restore test or restore of a volume, or that of the state."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    dry_run: _builtins.bool
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "name", b"name"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CancelBackupRequest: _TypeAlias = CancelBackupRequest  # noqa: Y015
+
+@_typing.final
+class RestoreVolumeRequest(_message.Message):
+    """Starts to replace a volume's data with a snapshot, by default the latest, and returns at once."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    SOURCE_FIELD_NUMBER: _builtins.int
+    TARGET_FIELD_NUMBER: _builtins.int
+    SNAPSHOT_FIELD_NUMBER: _builtins.int
+    AT_FIELD_NUMBER: _builtins.int
+    NODE_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    source: _builtins.str
+    """The volume whose snapshots are used."""
+    target: _builtins.str
+    snapshot: _builtins.str
+    """The start of a snapshot's ID."""
+    node: _builtins.str
+    """The new node of a volume whose node is lost."""
+    dry_run: _builtins.bool
+    @_builtins.property
+    def at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        source: _builtins.str = ...,
+        target: _builtins.str = ...,
+        snapshot: _builtins.str = ...,
+        at: _timestamp_pb2.Timestamp | None = ...,
+        node: _builtins.str = ...,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_at", b"_at", "at", b"at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_at", b"_at", "at", b"at", "dry_run", b"dry_run", "name", b"name", "node", b"node", "snapshot", b"snapshot", "source", b"source", "target", b"target"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__at: _TypeAlias = _typing.Literal["at"]  # noqa: Y015
+    _WhichOneofArgType__at: _TypeAlias = _typing.Literal["_at", b"_at"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__at) -> _WhichOneofReturnType__at | None: ...
+
+Global___RestoreVolumeRequest: _TypeAlias = RestoreVolumeRequest  # noqa: Y015
+
+@_typing.final
+class ListSnapshotsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    SOURCE_FIELD_NUMBER: _builtins.int
+    TARGET_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    source: _builtins.str
+    target: _builtins.str
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        source: _builtins.str = ...,
+        target: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["name", b"name", "source", b"source", "target", b"target"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListSnapshotsRequest: _TypeAlias = ListSnapshotsRequest  # noqa: Y015
+
+@_typing.final
+class ListSnapshotsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SNAPSHOTS_FIELD_NUMBER: _builtins.int
+    SERIES_FIELD_NUMBER: _builtins.int
+    series: _builtins.str
+    @_builtins.property
+    def snapshots(self) -> _containers.RepeatedCompositeFieldContainer[Global___Snapshot]: ...
+    def __init__(
+        self,
+        *,
+        snapshots: _abc.Iterable[Global___Snapshot] | None = ...,
+        series: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["series", b"series", "snapshots", b"snapshots"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListSnapshotsResponse: _TypeAlias = ListSnapshotsResponse  # noqa: Y015
+
+@_typing.final
+class TakeOverClusterRequest(_message.Message):
+    """Confirms that a restored cluster replaces its original, which resumes backups and the heartbeat."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    dry_run: _builtins.bool
+    def __init__(
+        self,
+        *,
+        dry_run: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TakeOverClusterRequest: _TypeAlias = TakeOverClusterRequest  # noqa: Y015
+
+@_typing.final
+class TakeOverClusterResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHANGED_FIELD_NUMBER: _builtins.int
+    changed: _builtins.bool
+    def __init__(
+        self,
+        *,
+        changed: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TakeOverClusterResponse: _TypeAlias = TakeOverClusterResponse  # noqa: Y015
 
 @_typing.final
 class ApplyNodeRequest(_message.Message):
@@ -23270,6 +24134,32 @@ class VolumesAnswer(_message.Message):
 Global___VolumesAnswer: _TypeAlias = VolumesAnswer  # noqa: Y015
 
 @_typing.final
+class BackupAnswer(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    REPORT_FIELD_NUMBER: _builtins.int
+    ERROR_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    error: _builtins.str
+    @_builtins.property
+    def report(self) -> Global___BackupReport: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        report: Global___BackupReport | None = ...,
+        error: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["report", b"report"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["error", b"error", "report", b"report", "request_id", b"request_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BackupAnswer: _TypeAlias = BackupAnswer  # noqa: Y015
+
+@_typing.final
 class TransferAnswer(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -23579,6 +24469,7 @@ class WorkerMessage(_message.Message):
     AWAY_FIELD_NUMBER: _builtins.int
     VOLUMES_FIELD_NUMBER: _builtins.int
     TRANSFER_FIELD_NUMBER: _builtins.int
+    BACKUP_FIELD_NUMBER: _builtins.int
     HOLD_FIELD_NUMBER: _builtins.int
     IMAGES_FIELD_NUMBER: _builtins.int
     CA_FOLLOWED_FIELD_NUMBER: _builtins.int
@@ -23627,6 +24518,8 @@ class WorkerMessage(_message.Message):
     def volumes(self) -> Global___VolumesAnswer: ...
     @_builtins.property
     def transfer(self) -> Global___TransferAnswer: ...
+    @_builtins.property
+    def backup(self) -> Global___BackupAnswer: ...
     @_builtins.property
     def hold(self) -> Global___HoldAnswer: ...
     @_builtins.property
@@ -23698,6 +24591,7 @@ class WorkerMessage(_message.Message):
         away: Global___Away | None = ...,
         volumes: Global___VolumesAnswer | None = ...,
         transfer: Global___TransferAnswer | None = ...,
+        backup: Global___BackupAnswer | None = ...,
         hold: Global___HoldAnswer | None = ...,
         images: Global___ImagesAnswer | None = ...,
         ca_followed: Global___CaFollowed | None = ...,
@@ -23719,11 +24613,11 @@ class WorkerMessage(_message.Message):
         volume_report: Global___VolumeReport | None = ...,
         border: Global___BorderReport | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "backup", b"backup", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "backup", b"backup", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "samples", "check", "conditions", "host_runtime", "devices", "features", "reserved_ports", "volume_drivers", "volume_report", "border"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "backup", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "samples", "check", "conditions", "host_runtime", "devices", "features", "reserved_ports", "volume_drivers", "volume_report", "border"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 
@@ -24289,6 +25183,35 @@ class DeleteVolumeCommand(_message.Message):
 Global___DeleteVolumeCommand: _TypeAlias = DeleteVolumeCommand  # noqa: Y015
 
 @_typing.final
+class BackupCommand(_message.Message):
+    """Starts or checks a step of a backup or a restore. The response is BackupAnswer."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    VOLUME_FIELD_NUMBER: _builtins.int
+    ORDER_FIELD_NUMBER: _builtins.int
+    request_id: _builtins.int
+    @_builtins.property
+    def volume(self) -> Global___Volume: ...
+    @_builtins.property
+    def order(self) -> Global___BackupOrder: ...
+    def __init__(
+        self,
+        *,
+        request_id: _builtins.int = ...,
+        volume: Global___Volume | None = ...,
+        order: Global___BackupOrder | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["order", b"order", "volume", b"volume"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["order", b"order", "request_id", b"request_id", "volume", b"volume"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BackupCommand: _TypeAlias = BackupCommand  # noqa: Y015
+
+@_typing.final
 class TransferCommand(_message.Message):
     """Performs or checks a step of a volume's move. The response is TransferAnswer."""
 
@@ -24664,6 +25587,7 @@ class ManagerMessage(_message.Message):
     MEASURE_VOLUMES_FIELD_NUMBER: _builtins.int
     DELETE_VOLUME_FIELD_NUMBER: _builtins.int
     TRANSFER_FIELD_NUMBER: _builtins.int
+    BACKUP_FIELD_NUMBER: _builtins.int
     HOLD_FIELD_NUMBER: _builtins.int
     IMAGES_FIELD_NUMBER: _builtins.int
     EXEC_STREAM_FIELD_NUMBER: _builtins.int
@@ -24710,6 +25634,8 @@ class ManagerMessage(_message.Message):
     @_builtins.property
     def transfer(self) -> Global___TransferCommand: ...
     @_builtins.property
+    def backup(self) -> Global___BackupCommand: ...
+    @_builtins.property
     def hold(self) -> Global___HoldCommand: ...
     @_builtins.property
     def images(self) -> Global___ImagesCommand: ...
@@ -24751,6 +25677,7 @@ class ManagerMessage(_message.Message):
         measure_volumes: Global___MeasureVolumesCommand | None = ...,
         delete_volume: Global___DeleteVolumeCommand | None = ...,
         transfer: Global___TransferCommand | None = ...,
+        backup: Global___BackupCommand | None = ...,
         hold: Global___HoldCommand | None = ...,
         images: Global___ImagesCommand | None = ...,
         exec_stream: Global___ExecStreamCommand | None = ...,
@@ -24765,11 +25692,11 @@ class ManagerMessage(_message.Message):
         check: Global___CheckCommand | None = ...,
         resume_token: _builtins.bytes = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "check", b"check", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "transfer", b"transfer"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "backup", b"backup", "ca_trust", b"ca_trust", "cancel", b"cancel", "check", b"check", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "transfer", b"transfer"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "ca_trust", b"ca_trust", "cancel", b"cancel", "check", b"check", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["assignment", b"assignment", "backup", b"backup", "ca_trust", b"ca_trust", "cancel", b"cancel", "check", b"check", "delete_volume", b"delete_volume", "delta", b"delta", "examine_image", b"examine_image", "exec", b"exec", "exec_stream", b"exec_stream", "fetch_image", b"fetch_image", "files", b"files", "heard", b"heard", "hold", b"hold", "identities", b"identities", "identity_trust", b"identity_trust", "images", b"images", "logs", b"logs", "measure", b"measure", "measure_calls", b"measure_calls", "measure_usage", b"measure_usage", "measure_volumes", b"measure_volumes", "message", b"message", "read_samples", b"read_samples", "resume_token", b"resume_token", "transfer", b"transfer"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "hold", "images", "exec_stream", "ca_trust", "identities", "identity_trust", "examine_image", "fetch_image", "measure_usage", "measure_calls", "read_samples", "check"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["assignment", "heard", "logs", "exec", "cancel", "delta", "measure", "files", "measure_volumes", "delete_volume", "transfer", "backup", "hold", "images", "exec_stream", "ca_trust", "identities", "identity_trust", "examine_image", "fetch_image", "measure_usage", "measure_calls", "read_samples", "check"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 

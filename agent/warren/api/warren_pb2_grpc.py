@@ -259,6 +259,31 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveResponse.FromString,
                 _registered_method=True)
+        self.RunBackup = channel.unary_unary(
+                '/warren.v1.Control/RunBackup',
+                request_serializer=warren_dot_api_dot_warren__pb2.RunBackupRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.BackupPlan.FromString,
+                _registered_method=True)
+        self.CancelBackup = channel.unary_unary(
+                '/warren.v1.Control/CancelBackup',
+                request_serializer=warren_dot_api_dot_warren__pb2.CancelBackupRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.BackupPlan.FromString,
+                _registered_method=True)
+        self.RestoreVolume = channel.unary_unary(
+                '/warren.v1.Control/RestoreVolume',
+                request_serializer=warren_dot_api_dot_warren__pb2.RestoreVolumeRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.BackupPlan.FromString,
+                _registered_method=True)
+        self.ListSnapshots = channel.unary_unary(
+                '/warren.v1.Control/ListSnapshots',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListSnapshotsRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListSnapshotsResponse.FromString,
+                _registered_method=True)
+        self.TakeOverCluster = channel.unary_unary(
+                '/warren.v1.Control/TakeOverCluster',
+                request_serializer=warren_dot_api_dot_warren__pb2.TakeOverClusterRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.TakeOverClusterResponse.FromString,
+                _registered_method=True)
         self.InvitePeer = channel.unary_unary(
                 '/warren.v1.Control/InvitePeer',
                 request_serializer=warren_dot_api_dot_warren__pb2.InvitePeerRequest.SerializeToString,
@@ -1003,6 +1028,36 @@ class ControlServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CancelVolumeMove(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RunBackup(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CancelBackup(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RestoreVolume(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListSnapshots(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def TakeOverCluster(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1809,6 +1864,31 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.CancelVolumeMove,
                     request_deserializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.CancelVolumeMoveResponse.SerializeToString,
+            ),
+            'RunBackup': grpc.unary_unary_rpc_method_handler(
+                    servicer.RunBackup,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.RunBackupRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.BackupPlan.SerializeToString,
+            ),
+            'CancelBackup': grpc.unary_unary_rpc_method_handler(
+                    servicer.CancelBackup,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.CancelBackupRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.BackupPlan.SerializeToString,
+            ),
+            'RestoreVolume': grpc.unary_unary_rpc_method_handler(
+                    servicer.RestoreVolume,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.RestoreVolumeRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.BackupPlan.SerializeToString,
+            ),
+            'ListSnapshots': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListSnapshots,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListSnapshotsRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListSnapshotsResponse.SerializeToString,
+            ),
+            'TakeOverCluster': grpc.unary_unary_rpc_method_handler(
+                    servicer.TakeOverCluster,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.TakeOverClusterRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.TakeOverClusterResponse.SerializeToString,
             ),
             'InvitePeer': grpc.unary_unary_rpc_method_handler(
                     servicer.InvitePeer,
@@ -3491,6 +3571,141 @@ class Control:
             '/warren.v1.Control/CancelVolumeMove',
             warren_dot_api_dot_warren__pb2.CancelVolumeMoveRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.CancelVolumeMoveResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RunBackup(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/RunBackup',
+            warren_dot_api_dot_warren__pb2.RunBackupRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.BackupPlan.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CancelBackup(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/CancelBackup',
+            warren_dot_api_dot_warren__pb2.CancelBackupRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.BackupPlan.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RestoreVolume(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/RestoreVolume',
+            warren_dot_api_dot_warren__pb2.RestoreVolumeRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.BackupPlan.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListSnapshots(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListSnapshots',
+            warren_dot_api_dot_warren__pb2.ListSnapshotsRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListSnapshotsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def TakeOverCluster(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/TakeOverCluster',
+            warren_dot_api_dot_warren__pb2.TakeOverClusterRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.TakeOverClusterResponse.FromString,
             options,
             channel_credentials,
             insecure,

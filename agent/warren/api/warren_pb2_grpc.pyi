@@ -89,6 +89,11 @@ class ControlStub:
     ResumeVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ResumeVolumeRequest, _warren_pb2.ResumeVolumeResponse]
     MoveVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.MoveVolumeRequest, _warren_pb2.VolumeMovePlan]
     CancelVolumeMove: _grpc.UnaryUnaryMultiCallable[_warren_pb2.CancelVolumeMoveRequest, _warren_pb2.CancelVolumeMoveResponse]
+    RunBackup: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RunBackupRequest, _warren_pb2.BackupPlan]
+    CancelBackup: _grpc.UnaryUnaryMultiCallable[_warren_pb2.CancelBackupRequest, _warren_pb2.BackupPlan]
+    RestoreVolume: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RestoreVolumeRequest, _warren_pb2.BackupPlan]
+    ListSnapshots: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListSnapshotsRequest, _warren_pb2.ListSnapshotsResponse]
+    TakeOverCluster: _grpc.UnaryUnaryMultiCallable[_warren_pb2.TakeOverClusterRequest, _warren_pb2.TakeOverClusterResponse]
     InvitePeer: _grpc.UnaryUnaryMultiCallable[_warren_pb2.InvitePeerRequest, _warren_pb2.PeeringChange]
     AcceptPeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.AcceptPeeringRequest, _warren_pb2.PeeringChange]
     GetPeering: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetPeeringRequest, _warren_pb2.PeeringView]
@@ -261,6 +266,11 @@ class ControlAsyncStub(ControlStub):
     ResumeVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.ResumeVolumeRequest, _warren_pb2.ResumeVolumeResponse]  # type: ignore[assignment]
     MoveVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.MoveVolumeRequest, _warren_pb2.VolumeMovePlan]  # type: ignore[assignment]
     CancelVolumeMove: _aio.UnaryUnaryMultiCallable[_warren_pb2.CancelVolumeMoveRequest, _warren_pb2.CancelVolumeMoveResponse]  # type: ignore[assignment]
+    RunBackup: _aio.UnaryUnaryMultiCallable[_warren_pb2.RunBackupRequest, _warren_pb2.BackupPlan]  # type: ignore[assignment]
+    CancelBackup: _aio.UnaryUnaryMultiCallable[_warren_pb2.CancelBackupRequest, _warren_pb2.BackupPlan]  # type: ignore[assignment]
+    RestoreVolume: _aio.UnaryUnaryMultiCallable[_warren_pb2.RestoreVolumeRequest, _warren_pb2.BackupPlan]  # type: ignore[assignment]
+    ListSnapshots: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListSnapshotsRequest, _warren_pb2.ListSnapshotsResponse]  # type: ignore[assignment]
+    TakeOverCluster: _aio.UnaryUnaryMultiCallable[_warren_pb2.TakeOverClusterRequest, _warren_pb2.TakeOverClusterResponse]  # type: ignore[assignment]
     InvitePeer: _aio.UnaryUnaryMultiCallable[_warren_pb2.InvitePeerRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
     AcceptPeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.AcceptPeeringRequest, _warren_pb2.PeeringChange]  # type: ignore[assignment]
     GetPeering: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetPeeringRequest, _warren_pb2.PeeringView]  # type: ignore[assignment]
@@ -700,6 +710,41 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.CancelVolumeMoveRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.CancelVolumeMoveResponse, _abc.Awaitable[_warren_pb2.CancelVolumeMoveResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def RunBackup(
+        self,
+        request: _warren_pb2.RunBackupRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.BackupPlan, _abc.Awaitable[_warren_pb2.BackupPlan]]: ...
+
+    @_abc_1.abstractmethod
+    def CancelBackup(
+        self,
+        request: _warren_pb2.CancelBackupRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.BackupPlan, _abc.Awaitable[_warren_pb2.BackupPlan]]: ...
+
+    @_abc_1.abstractmethod
+    def RestoreVolume(
+        self,
+        request: _warren_pb2.RestoreVolumeRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.BackupPlan, _abc.Awaitable[_warren_pb2.BackupPlan]]: ...
+
+    @_abc_1.abstractmethod
+    def ListSnapshots(
+        self,
+        request: _warren_pb2.ListSnapshotsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListSnapshotsResponse, _abc.Awaitable[_warren_pb2.ListSnapshotsResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def TakeOverCluster(
+        self,
+        request: _warren_pb2.TakeOverClusterRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.TakeOverClusterResponse, _abc.Awaitable[_warren_pb2.TakeOverClusterResponse]]: ...
 
     @_abc_1.abstractmethod
     def InvitePeer(

@@ -8,7 +8,7 @@ that returns under its old name keeps its mesh addresses, labels and availabilit
 are dropped. All tasks are marked as lost, so the services are scheduled again.
 
 Join tokens are not restored, because they may have leaked since. The secret that managers share is
-replaced. Peerings are paused.
+replaced. Peerings are paused, and so are scheduled backups and the heartbeat.
 """
 
 import shutil
@@ -36,7 +36,7 @@ from warren.model.services import Secret
 from warren.model.stores import StoreEngine
 from warren.model.tasks import Task, TaskState
 from warren.model.views import BackupHead
-from warren.model.volumes import Volume
+from warren.model.volumes import DataState, Volume
 from warren.pki import certificates
 from warren.pki.certificates import ClusterCa
 from warren.state import mesh_index, versions
@@ -203,10 +203,12 @@ def _reassign_volumes(before: ClusterState, nodes: Iterable[Node]) -> dict[str, 
     If there is no such node, the volume stays assigned to the old node until it is released.
     """
     ids = {node.spec.name: node.id for node in nodes}
-    return {
-        name: replace(volume, node_id=ids.get(volume.node_name, volume.node_id))
-        for name, volume in before.volumes.items()
-    }
+    found = {}
+    for name, volume in before.volumes.items():
+        is_unchecked = volume.is_directory and volume.data is DataState.PRESENT
+        data = DataState.PRESUMED if is_unchecked else volume.data
+        found[name] = replace(volume, node_id=ids.get(volume.node_name, volume.node_id), data=data)
+    return found
 
 
 def _restored_images(before: ClusterState) -> dict[str, PushedImage]:

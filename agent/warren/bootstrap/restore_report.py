@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from warren.client import Client
+from warren.core.backups import settings as backup_settings
 from warren.core.images import views as image_views
 from warren.core.volumes import stack_volumes, volume_data
 from warren.model import units
@@ -38,6 +39,8 @@ class Gaps:
     """The names of the peerings that the restore has paused."""
     accesses: tuple[Access, ...] = ()
     """The credentials that were lost with the key of the CA."""
+    is_paused: bool = False
+    """True if the cluster has scheduled backups, and has not taken over from the original."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,6 +71,7 @@ def observe(client: Client, backup: ClusterState) -> Gaps:
     users = {access.name for access in client.list_accesses()}
     paused = {view.spec.name for view in client.list_peerings() if view.spec.paused}
     return Gaps(
+        is_paused=bool(backup_settings.all_of(backup) and client.get_cluster().restored_at),
         is_locked=any(view.locked for view in client.get_autolock().managers),
         nodes=_absent_nodes(backup, nodes),
         volumes=tuple(view for view in client.list_volumes() if view.data_missing or view.trouble),
@@ -84,7 +88,11 @@ def predict(backup: ClusterState, files: Mapping[str, Collection[str]], user: st
     `files` has the names in the directories of volumes and of image blobs, by node name. `user`
     runs the restore, and gets a new credential from it.
     """
-    volumes = (_predict_volume(backup, each, files) for _, each in sorted(backup.volumes.items()))
+    backup_of = backup_settings.of_volumes(backup, datetime.now(UTC))
+    volumes = (
+        replace(_predict_volume(backup, each, files), backup=backup_of(name))
+        for name, each in sorted(backup.volumes.items())
+    )
     blobs = {f"sha256:{name}" for names in files.values() for name in names}
     images = (each for each in image_views.stored(backup) if each.digest not in blobs)
     return Gaps(
@@ -95,6 +103,7 @@ def predict(backup: ClusterState, files: Mapping[str, Collection[str]], user: st
         secrets=tuple(name for name, _ in _corrupt(backup)),
         peerings=_active_peerings(backup),
         accesses=tuple(each for each in _lost_accesses(backup) if each.name != user),
+        is_paused=bool(backup_settings.all_of(backup)),
     )
 
 
@@ -130,6 +139,11 @@ def steps(gaps: Gaps, commands: Commands) -> Iterator[dict[str, str]]:
         yield {"missing": f"the peering with {name}, which is paused", "run": resume}
     for access in gaps.accesses:
         yield _access_step(access, commands)
+    if gaps.is_paused:
+        yield {
+            "missing": "scheduled backups, which are paused while the original may still exist",
+            "if this cluster replaces it": commands.warren("cluster", "take-over"),
+        }
 
 
 def _volume_step(view: VolumeView, commands: Commands) -> dict[str, str]:
@@ -142,6 +156,9 @@ def _volume_step(view: VolumeView, commands: Commands) -> dict[str, str]:
     for copy in view.copies:
         use = commands.warren(*release, "--node", copy.node, "--copy", copy.id)
         step[f"use the copy {name}.{copy.id} on {copy.node}"] = use
+    if view.backup is not None:
+        node = ("--node", "NODE") if view.node_left else ()
+        step["restore its latest snapshot"] = commands.warren("volume", "restore", name, *node)
     if volume.is_directory and (stack := stack_volumes.owning_stack(volume)):
         step["restore a backup of its stack"] = commands.playbook(
             "restore_stack", f"stack={stack}", "stack_archive=PATH"

@@ -21,6 +21,7 @@ from warren.client.bookmarks import START, Bookmark
 from warren.client.calls.access_calls import AccessCalls
 from warren.client.calls.admission_calls import AdmissionCalls
 from warren.client.calls.attempts import Attempts, never_sent
+from warren.client.calls.backup_calls import BackupCalls
 from warren.client.calls.custom_resource_calls import CustomResourceCalls
 from warren.client.calls.declaration_calls import DeclarationCalls
 from warren.client.calls.identity_calls import IdentityCalls
@@ -106,6 +107,7 @@ class Client(
     RankingCalls,
     AdmissionCalls,
     VolumeCalls,
+    BackupCalls,
     ImageCalls,
     NodeCheckCalls,
     PushedImageCalls,

@@ -14,6 +14,7 @@
 - `assignments`: what each node is sent
 - `federation`: peerings, their links, and who serves an import
 - `services`: creating, restarting, moving and collecting tasks
+- `backups`: when and where backups, restore tests and restores run
 - `volume_moves`: when and where local volumes move
 - `rollouts`: rolling, blue/green and canary updates
 - `jobs`: runs and schedules

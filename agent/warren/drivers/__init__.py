@@ -7,6 +7,7 @@ that render a driver's configuration are pure, and stand beside it.
 - `runtime`: containers and images (containerd)
 - `images`: the transfer of pushed images between nodes
 - `volumes`: built-in and custom volume drivers
+- `restic`: off-site backups
 - `files`: secrets, configs and identities in tasks
 - `checks`: health checks, rollout analyses and node checks
 - `wireguard`: the mesh

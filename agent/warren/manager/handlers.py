@@ -17,6 +17,7 @@ from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.audit import AuditApi
 from warren.manager.api.autolock import AutolockApi, UnlockMember, unlock_noop
 from warren.manager.api.backup import BackupApi
+from warren.manager.api.backup_runs import BackupRunsApi
 from warren.manager.api.ca import CaApi
 from warren.manager.api.certificates import CertificatesApi
 from warren.manager.api.cluster import ClusterApi
@@ -63,6 +64,7 @@ from warren.manager.context import ManagerContext
 from warren.manager.event_log import EventLog
 from warren.manager.federation.exchange import CatalogExchange
 from warren.manager.gateway.gateway import Gateway
+from warren.manager.leader.backup_runner import BackupRunner
 from warren.manager.leader.image_keeper import ImageKeeper
 from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.rpc.router import RpcHandler
@@ -123,6 +125,7 @@ def api_handlers(
         AuditApi(context),
         AutolockApi(context, query_member, unlock_member),
         BackupApi(context),
+        BackupRunsApi(context, BackupRunner(context, sessions)),
         CaApi(context, sessions),
         CertificatesApi(context),
         CustomResourceStatusesApi(context),

@@ -26,6 +26,7 @@ from warren.manager.gateway.gateway import Gateway
 from warren.manager.handlers import api_handlers, peer_handlers, session_handlers
 from warren.manager.leader.analysis import AnalysisLoop
 from warren.manager.leader.autoscaler import Autoscaler
+from warren.manager.leader.backup_runner import BackupRunner
 from warren.manager.leader.cluster_init import initialize_cluster
 from warren.manager.leader.demotion import remove_demoted
 from warren.manager.leader.image_keeper import ImageKeeper
@@ -120,6 +121,7 @@ class Manager:
             FileImporter(context, context.peers.fetch_file).run,
             CertificateIssuer(context, liveness).run,
             VolumeMover(context, sessions, prepuller).run,
+            BackupRunner(context, sessions).run,
             VolumeRecorder(context, sessions).run,
             VolumeRemover(context, sessions).run,
             OneOffRemover(context, streams.attached).run,

@@ -7,6 +7,7 @@ from enum import Enum
 from ipaddress import IPv4Network
 from typing import Annotated
 
+from warren.model.backups import BackupSchedule, BackupStatus
 from warren.model.certificates import AcmeSettings
 from warren.model.constraints import (
     DNS_LABEL,
@@ -99,6 +100,10 @@ class ClusterSpec:
     """True if tasks are kept from link-local services and from the nodes' private ports.
 
     `warren_cluster` sets it for a new cluster. Those of earlier releases lack it.
+    """
+    state_backup: BackupSchedule | None = None
+    """The schedule for backups of the state. Their target is a file on the managers, because they
+    contain the key of the CA.
     """
 
     @property
@@ -196,6 +201,7 @@ class Cluster:
 
     The original may still exist, so a restored copy writes no backups and sends no heartbeat.
     """
+    backups: BackupStatus | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -11,8 +11,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import fields
 from typing import Annotated, Any, Generic, TypeVar
 
-from warren.model import builds, kinds, manifest, update_overrides
+from warren.model import backup_targets, builds, kinds, manifest, update_overrides
 from warren.model.admission import AdmissionPolicySpec
+from warren.model.backup_targets import BackupTarget
 from warren.model.builds import DeclaredBuild
 from warren.model.clusters import ClusterSpec
 from warren.model.constraints import DNS_LABEL, ONE_LINE
@@ -52,7 +53,7 @@ class Declared(Generic[S]):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Declaration:
-    """A set of declared objects. Certificates and registries have been converted to secrets."""
+    """A set of declared objects. Certificates, registries and backup targets are secrets here."""
 
     services: tuple[Declared[ServiceSpec], ...] = ()
     routes: tuple[Declared[NamedRoute], ...] = ()
@@ -158,12 +159,18 @@ class _RegistryManifest:
     export_to: PeerNames = ()
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _BackupTargetManifest(BackupTarget):
+    name: Annotated[str, DNS_LABEL]
+
+
 MANIFESTS: Mapping[str, type] = {
     **{kind.section: kind.spec for kind in kinds.DECLARED},
     "secrets": _SecretManifest,
     "configs": _ConfigManifest,
     "certificates": _CertificateManifest,
     "registries": _RegistryManifest,
+    "backup_targets": _BackupTargetManifest,
     "cluster": ClusterSpec,
 }
 """The type that each section's manifests are parsed into, before referenced files are read."""
@@ -189,6 +196,7 @@ def parse(sections: Sections, read: Read) -> Declaration:
     }
     lists["secrets"] += tuple(_certificate(each, read) for each in found["certificates"])
     lists["secrets"] += tuple(map(_registry, found["registries"]))
+    lists["secrets"] += tuple(map(backup_target, found["backup_targets"]))
     declaration = Declaration(
         **lists,
         builds=tuple(each for _, declared in services for each in declared),
@@ -280,6 +288,14 @@ def _registry(data: Any) -> Declared[SecretSpec]:
     parsed, given = manifest.parse(_RegistryManifest, data, "registry")
     value = json.dumps({"username": parsed.username, "password": parsed.password}).encode()
     return _converted_secret(parsed, given, value)
+
+
+def backup_target(data: Any) -> Declared[SecretSpec]:
+    """Converts the manifest of a backup target to its secret."""
+    parsed, _ = manifest.parse(_BackupTargetManifest, data, "backup_target")
+    spec = SecretSpec(name=parsed.name, backup_target=True)
+    value = backup_targets.encode(parsed, parsed.name)
+    return Declared(spec=spec, fields=("name", "backup_target"), value=value)
 
 
 def _converted_secret(parsed: Any, given: tuple[str, ...], value: bytes) -> Declared[SecretSpec]:

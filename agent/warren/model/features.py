@@ -39,6 +39,7 @@ class Feature(Enum):
     ONE_OFFS = "one-off jobs"
     PORT_FORWARDING = "port forwarding"
     EXEC_OPTIONS = "exec with --env, --workdir or --detach"
+    BACKUPS = "scheduled backups"
 
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))

@@ -112,6 +112,8 @@ class SecretSpec:
     """The peered cluster that writes the secret's versions, or empty if users do."""
     delay: timedelta = timedelta()
     """The time that a new version from that cluster waits before it is stored."""
+    backup_target: bool = False
+    """True if the value is a `BackupTarget`, which only backups can use. It is immutable."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

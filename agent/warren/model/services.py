@@ -15,6 +15,7 @@ from operator import attrgetter
 from typing import Annotated, NewType
 
 from warren.model.autoscaling import AutoscalePolicy, ScalingStep
+from warren.model.backups import BackupPolicy
 from warren.model.checks import ExecCheck as ExecCheck
 from warren.model.checks import HealthCheck as HealthCheck
 from warren.model.checks import HttpCheck as HttpCheck
@@ -509,6 +510,10 @@ class ServiceSpec(TaskTemplate):
             "the image's volumes whose data may be discarded when a task is replaced", since="0.4.0"
         ),
     ] = ()
+    slot_backup: Annotated[
+        BackupPolicy | None,
+        FieldDoc("scheduled backups of the volumes of the service's slots", since="0.4.0"),
+    ] = None
 
     def __post_init__(self) -> None:
         if self.job is None and self.mode is ServiceMode.JOB:

@@ -1,11 +1,11 @@
-"""Parses and formats sizes and durations: `256MiB`, `1.5GB`, `500ms`, `2m30s`.
+"""Parses and formats sizes, durations and times: `256MiB`, `1.5GB`, `500ms`, `2m30s`.
 
 The parsers raise ValueError with the accepted forms, and the manifest parser adds the path. The
-formatters return the shortest exact form, so that values round-trip. Times are only formatted.
+formatters return the shortest exact form, so that values round-trip.
 """
 
 import re
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from functools import lru_cache
 from typing import NewType
@@ -77,6 +77,15 @@ def parse_duration(value: object) -> timedelta:
             "seconds"
         )
     return sum((float(number) * _DURATIONS[unit] for number, unit in parts), timedelta())
+
+
+def parse_time(text: str) -> datetime:
+    """Parses a time such as `2026-06-01T12:00`, which is in UTC by default. Raises ValueError."""
+    try:
+        found = datetime.fromisoformat(text)
+    except ValueError:
+        raise ValueError(f"{text!r} is not a time such as 2026-06-01T12:00") from None
+    return found.replace(tzinfo=UTC) if found.tzinfo is None else found.astimezone(UTC)
 
 
 def format_time(value: datetime) -> str:

@@ -8,6 +8,7 @@ from dataclasses import field
 from datetime import datetime, timedelta
 
 from warren.model.autoscaling import AutoscaleStatus
+from warren.model.backups import BackupView
 from warren.model.clusters import CaPhase, ClusterSpec
 from warren.model.nodes import Node, NodeMesh, NodeRole, NodeState
 from warren.model.records import dataclass
@@ -406,6 +407,9 @@ class ClusterView:
     """The pushed images that have too few copies."""
     identity_warnings: tuple[str, ...] = ()
     """The certificates of tasks that were not renewed, and the problems of the identity CA."""
+    state_backup: BackupView | None = None
+    restored_at: datetime | None = None
+    """The time of a restore that no operator has confirmed with a take-over yet."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -643,6 +647,8 @@ class VolumeView:
     """The reason why no task can use the volume now, and how to fix it."""
     node_left: bool = False
     """True if the volume is on a node that is no longer in the cluster."""
+    backup: BackupView | None = None
+    """The backups that the volume can be restored from, if it has any settings for that."""
 
     @property
     def data_missing(self) -> bool:

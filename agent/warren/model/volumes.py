@@ -10,6 +10,7 @@ from datetime import datetime
 from enum import Enum
 from typing import Annotated
 
+from warren.model.backups import BackupAction, BackupPolicy, BackupStatus
 from warren.model.constraints import DNS_LABEL, ONE_LINE, Pattern, Range
 from warren.model.provenance import Provenance
 from warren.model.records import dataclass
@@ -83,8 +84,8 @@ class MountSpec:
 class VolumeSpec:
     """The user-declared settings of a volume.
 
-    Only `labels`, `shared` and the size of a resizable volume can be updated. Releasing or moving
-    the volume changes `node`.
+    Only `labels`, `shared`, `backup` and the size of a resizable volume can be updated. Releasing
+    or moving the volume changes `node`.
     """
 
     name: Annotated[str, DNS_LABEL]
@@ -100,6 +101,7 @@ class VolumeSpec:
     shared: bool = False
     """True if several tasks may write to the volume concurrently."""
     labels: Mapping[str, str] = field(default_factory=dict)
+    backup: BackupPolicy | None = None
 
 
 class DataState(Enum):
@@ -187,6 +189,7 @@ class Volume:
     copies: tuple[VolumeCopy, ...] = ()
     """The copies that nodes report while the data is missing. Written by the leader."""
     hold: VolumeHold | None = None
+    backups: BackupStatus | None = None
 
     @property
     def has_held_data(self) -> bool:
@@ -216,6 +219,12 @@ class Volume:
     def is_moving(self) -> bool:
         """True while a move is in progress."""
         return self.move is not None and self.move.live
+
+    @property
+    def is_restoring(self) -> bool:
+        """True while the volume is being restored from a snapshot."""
+        run = self.backups.live_run if self.backups is not None else None
+        return run is not None and run.action is BackupAction.RESTORE
 
     @property
     def directory(self) -> str:
@@ -252,7 +261,10 @@ def missing_message(volume: Volume, *, node_left: bool = False) -> str:
         f"(warren volume release {name} --node {each.node} --copy {each.id})"
         for each in volume.copies[:_COPIES_NAMED]
     )
-    if volume.is_directory:
+    if volume.backups is not None and volume.backups.backed_up is not None:
+        node_option = " --node NODE" if node_left else ""
+        ways.append(f"restore its latest snapshot (warren volume restore {name}{node_option})")
+    elif volume.is_directory:
         target = " -e volume_node=NODE -e volume_move=yes" if node_left else ""
         restore = f"warren restore --volume {name} FILE{target}"
         ways.append(f"restore a backup ({restore}, or warren restore --stack NAME PATH)")

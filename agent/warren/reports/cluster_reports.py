@@ -11,6 +11,7 @@ from warren.model.views import (
     ClusterView,
     MemberView,
 )
+from warren.reports import backup_reports
 from warren.reports.node_reports import address, public_address
 
 
@@ -66,6 +67,8 @@ def cluster(view: ClusterView) -> dict[str, Any]:
         "network_warnings": list(view.network_warnings),
         "image_warnings": list(view.image_warnings),
         "identity_warnings": list(view.identity_warnings),
+        "state_backups": backup_reports.status(view.state_backup),
+        "restored_at": units.format_time(view.restored_at) if view.restored_at else None,
         "store": store(view.store or StoreView()),
         "term": view.term,
         "index": view.index,

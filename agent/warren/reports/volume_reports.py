@@ -3,10 +3,12 @@
 from typing import Any
 
 from warren.model import manifest, units
+from warren.model.backups import BackupStatus
 from warren.model.views import (
     VolumeView,
 )
 from warren.model.volume_moves import VolumeMove
+from warren.reports import backup_reports
 
 
 def report(view: VolumeView) -> dict[str, Any]:
@@ -31,6 +33,8 @@ def report(view: VolumeView) -> dict[str, Any]:
         "data_missing": view.data_missing,
         "copies": [{"node": each.node, "id": each.id} for each in view.copies],
         "held": volume.hold is not None or bool(volume.scaled_down),
+        "backups": backup_reports.status(view.backup),
+        "backup_runs": [backup_reports.run(e) for e in (volume.backups or BackupStatus()).runs],
         "trouble": view.trouble,
         "owner": volume.provenance.owner if volume.provenance else "",
         "expected_version": volume.version,

@@ -65,6 +65,7 @@ _CLUSTER_ACTIONS: Mapping[type, str] = {
     c.SetIdentityCa: "asked for a new identity CA",
     c.AddSecretKey: "asked for a new key of secrets",
     c.LockSecretKeys: "changed the lock of secrets",
+    c.TakeOver: "took over from the original",
 }
 
 
@@ -115,6 +116,10 @@ def _change(
     if isinstance(command, c.PutPeeringSpec):
         did = "paused" if command.spec.paused else "resumed"
         return {"object": f"peering {command.spec.name}", "did": did}
+    if isinstance(command, c.BeginBackupRun | c.SetBackupRun):
+        verb = "started" if isinstance(command, c.BeginBackupRun) else "canceled"
+        subject = f"volume {command.name}" if command.name else "cluster"
+        return {"object": subject, "did": f"{verb} a {command.run.action.noun} of"}
     if isinstance(command, c.PutRanking):
         return _ranking_change(before, command)
     if isinstance(command, c.RemoveCustomResource):

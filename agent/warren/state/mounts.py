@@ -197,12 +197,14 @@ def unavailable_reason(state: ClusterState, volume: Volume) -> str:
 def held_message(volume: Volume) -> str:
     """Returns the message for a volume that a backup or restore holds."""
     name, hold = volume.spec.name, volume.hold
-    if hold is not None and hold.restoring:
+    if hold is not None and hold.restoring and not volume.is_restoring:
         return (
             f"volume {name} is held until the restore of {hold.group or 'its stack'} is complete: "
             "if that was interrupted, run it again, or accept a mixture of old and restored "
             f"volumes with warren volume resume {name}"
         )
+    if volume.is_restoring:
+        return f"volume {name} is being restored"
     return (
         f"volume {name} is held for a backup or restore: wait for it, or if it was interrupted, "
         f"run warren volume resume {name}"

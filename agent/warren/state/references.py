@@ -18,7 +18,7 @@ from warren.model.secrets import (
 )
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task
-from warren.state import routes
+from warren.state import backups, routes
 from warren.state.cluster import ClusterState
 
 Versioned = VersionedSecret | VersionedConfig
@@ -120,7 +120,7 @@ def users(state: ClusterState, kind: FileKind, name: str) -> tuple[str, ...]:
     """Returns the services and standalone routes that need a secret or config.
 
     A service needs it if it is used by the spec, a revision of a live rollout, a live run, a live
-    task, or one of the service's routes. A standalone route is listed in the form `route www`.
+    task, or one of the service's routes or backups. Other users are listed as in `route www`.
     """
     found = {
         service.spec.name
@@ -130,6 +130,7 @@ def users(state: ClusterState, kind: FileKind, name: str) -> tuple[str, ...]:
     found |= {task.service for task in _live_tasks(state) if _refers(task.template, kind, name)}
     if kind is FileKind.SECRET:
         found |= routes.users_of_secrets(state).get(name, frozenset())
+        found |= backups.target_users(state).get(name, frozenset())
     return tuple(sorted(found))
 
 
@@ -177,7 +178,10 @@ def uses(state: ClusterState) -> FileUses:
         for key in _all_keys(state, template):
             by_name[key.kind, key.name].add(task.service)
             by_key[key].add(task.service)
-    for name, users in routes.users_of_secrets(state).items():
+    for name, users in (
+        *routes.users_of_secrets(state).items(),
+        *backups.target_users(state).items(),
+    ):
         by_name[FileKind.SECRET, name] |= users
         by_key[_newest_key(state, name)] |= users
     for what, policies in policy_users(state).items():

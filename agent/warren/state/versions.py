@@ -72,7 +72,7 @@ from warren.model.services import (
 )
 from warren.model.sidecars import Sidecar
 from warren.model.tasks import Nomination, Preemption, Task, TaskStatus
-from warren.model.volumes import MountSpec, Volume
+from warren.model.volumes import MountSpec, Volume, VolumeSpec
 from warren.state.cluster import ClusterState
 
 COMMANDS_VERSION = 7
@@ -223,7 +223,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (Volume, "move"): 6,
     (Volume, "leftovers"): 6,
     (Volume, "traits"): 6,
-    **{(Volume, name): 7 for name in ("data", "copies", "hold")},
+    **{(Volume, name): 7 for name in ("data", "copies", "hold", "backups")},
     (NodeDescription, "custom_volume_drivers"): 6,
     (NodeStatus, "silent_since"): 6,
     (Calendar, "elapsed"): 6,
@@ -275,7 +275,11 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (NodeDescription, "protection"): 7,
     (ClusterSpec, "protect_nodes"): 7,
     (Rollout, "lost_proxy"): 7,
-    **{(Cluster, name): 7 for name in ("former_peers", "restored_at")},
+    **{(Cluster, name): 7 for name in ("former_peers", "restored_at", "backups")},
+    (ClusterSpec, "state_backup"): 7,
+    (ServiceSpec, "slot_backup"): 7,
+    (SecretSpec, "backup_target"): 7,
+    (VolumeSpec, "backup"): 7,
     **{(kind, "subpaths_only"): 7 for kind in (Route, NamedRoute)},
     (ImportSpec, "stack"): 7,
     (ImportSpec, "aliases"): 7,

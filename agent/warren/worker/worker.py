@@ -40,6 +40,7 @@ from warren.model.cdi import CdiSpecs
 from warren.model.conditions import Subsystem
 from warren.model.edges import EdgeReport
 from warren.model.errors import WarrenError
+from warren.model.features import Feature
 from warren.model.links import BorderReport
 from warren.model.nodes import HeldPort
 from warren.model.proxy_stats import ProxyStats
@@ -85,6 +86,7 @@ from warren.worker.tasks.reporter import StatusReporter
 from warren.worker.tasks.runner import DnsSettings
 from warren.worker.tasks.sandbox_pool import SandboxPoolController
 from warren.worker.tasks.task_files import TaskFileStore
+from warren.worker.tasks.volume_backups import VolumeBackups
 from warren.worker.tasks.volume_transfers import VolumeTransfers
 from warren.worker.tasks.volumes import VolumeManager
 
@@ -186,7 +188,12 @@ class Worker:
         )
         self._edge = self._new_edge(drivers.traffic.ingress)
         self._proxies = self._new_proxies(drivers.proxies) if drivers.proxies else None
-        self._features = FeatureMonitor(self._proxies.can_run if self._proxies else lambda: False)
+        self._features = FeatureMonitor(
+            {
+                Feature.PROXIES: self._proxies.can_run if self._proxies else lambda: False,
+                Feature.BACKUPS: config.restic.exists,
+            }
+        )
         self._traffic = traffic.TrafficController(
             drivers.traffic,
             node_id=member.node_id,
@@ -216,6 +223,7 @@ class Worker:
             running=self._running_tasks,
         )
         self._transfers = VolumeTransfers(config, self._volumes, self._mesh_address)
+        self._backups = VolumeBackups(config, self._volumes)
         self._pushed_images = (
             PushedImages(drivers.content, drivers.image_peers)
             if drivers.content and drivers.image_peers
@@ -313,6 +321,7 @@ class Worker:
                         measure=self._measure_mesh,
                         volumes=self._volumes,
                         transfers=self._transfers,
+                        backups=self._backups,
                         pruner=self._pruner,
                         images=self._executor.images,
                         image_store=drivers.images,
@@ -383,6 +392,7 @@ class Worker:
         if self._proxies is not None:
             await self._proxies.close()
         await self._transfers.close()
+        await self._backups.close()
         await self._metrics.stop()
         self._save_assignment()
         self._store.close()

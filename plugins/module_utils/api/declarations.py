@@ -48,7 +48,7 @@ if TYPE_CHECKING:
     from warren.client.declarations import Outcome
     from warren.model.declarations import Declaration, Ownership, PrunedObject
 
-_SECRET_KEYS = ("value", "value_base64", "password", "key")
+_SECRET_KEYS = ("value", "value_base64", "password", "key", "ssh_key")
 
 
 def read(module: WarrenModule, projects: Sequence[Any] = ()) -> tuple[Declaration, Ownership]:
@@ -266,15 +266,21 @@ def _adoption(what: str, before: str, after: str) -> dict[str, str]:
 
 def mask_secrets(module: WarrenModule, found: Mapping[str, Sequence[Any]]) -> None:
     """Registers the manifests' secret values, so that Ansible masks them in all results."""
-    for section in ("secrets", "certificates", "registries", "services"):
+    for section in ("secrets", "certificates", "registries", "backup_targets", "services"):
         for manifest in found.get(section, ()):
             if not isinstance(manifest, dict) or _is_from_env_file(manifest):
                 continue
             auth = manifest.get("registry_auth") if section == "services" else manifest
             values = [auth.get(key) for key in _SECRET_KEYS] if isinstance(auth, dict) else []
+            if section == "backup_targets" and isinstance(manifest.get("env"), dict):
+                values += (each for name, each in manifest["env"].items() if _is_credential(name))
             module.no_log_values.update(str(value) for value in values if value)
     if register_secrets is not None:
         register_secrets(module.no_log_values)
+
+
+def _is_credential(variable: object) -> bool:
+    return str(variable).endswith(("KEY", "TOKEN", "PASSWORD", "SAS", "PROXY"))
 
 
 def _is_from_env_file(manifest: dict[str, Any]) -> bool:

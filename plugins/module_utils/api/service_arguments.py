@@ -65,4 +65,5 @@ SERVICE_ARGUMENTS: dict[str, dict[str, Any]] = {
     "export_to": {"type": "list", "elements": "str"},
     "keep_image_volumes": {"type": "bool"},
     "disposable_paths": {"type": "list", "elements": "str"},
+    "slot_backup": {"type": "dict"},
 }

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule
     from warren.client import Client
 
-SPEC_OPTIONS = ("driver", "options", "node", "uid", "gid", "mode", "shared", "labels")
+SPEC_OPTIONS = ("driver", "options", "node", "uid", "gid", "mode", "shared", "labels", "backup")
 
 
 def present(module: WarrenModule, options: tuple[str, ...] = SPEC_OPTIONS) -> dict[str, Any]:

@@ -27,6 +27,7 @@ PORTABLE = "portable"
 RUNTIME = f"runtime/{PORTABLE}/runtime.tar.gz"
 ETCD = "etcd"
 """The name under which a bundle lists the programs of etcd members among its releases."""
+RESTIC = "restic"
 
 
 class BundleError(Exception):
@@ -134,6 +135,12 @@ def prefix(manifest: dict[str, Any], release: str, architecture: str) -> str:
             "warren_bundle_architectures and rebuild it"
         )
     return "" if architecture == manifest["architecture"] else f"{architecture}/"
+
+
+def programs(directory: Path, release: str, architecture: str) -> Path:
+    """Returns a bundle's archive with the programs of a release such as `restic`."""
+    top = prefix(load_manifest(directory), release, architecture)
+    return directory / f"{top}runtime/{release}/runtime.tar.gz"
 
 
 def part(manifest: dict[str, Any], release: str, architecture: str = "") -> dict[str, Any]:

@@ -1,7 +1,7 @@
 # Copyright (c) The Warren authors
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Builds the archives of the portable runtime and of etcd from Debian's packages.
+"""Builds the archives of the portable runtime, of etcd and of restic from Debian's packages.
 
 An archive holds unmodified files: the programs, Python's standard library, the shared libraries
 that they link, and the copyright files. The build runs none of them, so any control node can build
@@ -64,6 +64,11 @@ WHEEL_LIBRARIES = (
 """The libraries that a manylinux wheel may expect the system to have."""
 ETCD_PACKAGES = ("etcd-server", "etcd-client", "openssl")
 ETCD_PROGRAMS = ("bin/etcd", "bin/etcdctl", "bin/openssl")
+RESTIC_SCRIPT = b"""#!/bin/sh
+# Runs restic with the C library that it was built for, in any directory and on any system.
+top=${0%/*}/..
+GODEBUG=netdns=go exec "$top"/lib/ld-* --library-path "$top/lib" "$top/libexec/restic" "$@"
+"""
 TRIPLETS = {each: f"{architectures.MACHINES[each]}-linux-gnu" for each in architectures.SUPPORTED}
 
 STANDARD_LIBRARY = f"/usr/lib/{PYTHON}/"
@@ -112,6 +117,21 @@ def build_etcd(archive: Archive, architecture: str, target: Path) -> dict[str, A
     return {
         "id": write(chosen, files, packages, architecture, target)[:12],
         "versions": {name: packages[name].version for name in ETCD_PACKAGES},
+    }
+
+
+def build_restic(archive: Archive, architecture: str, target: Path) -> dict[str, Any]:
+    """Does the same as `build` for restic, which needs no relocation."""
+    packages = resolve(archive.packages(architecture), ("restic",))
+    files = _unpack(archive, packages.values())
+    programs = {
+        "bin/restic": File("restic", RESTIC_SCRIPT),
+        "libexec/restic": _follow(files, "/usr/bin/restic"),
+    }
+    chosen = _with_libraries(programs, files, TRIPLETS[architecture])
+    return {
+        "id": write(chosen, files, packages, architecture, target)[:12],
+        "versions": {"restic": packages["restic"].version},
     }
 
 

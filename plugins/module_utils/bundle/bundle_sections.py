@@ -27,6 +27,7 @@ from ansible_collections.warren.core.plugins.module_utils.bundle import (
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_files import (
     ETCD,
     PORTABLE,
+    RESTIC,
     BundleError,
 )
 
@@ -61,14 +62,15 @@ class Builder:
 
     def sections(self, releases: list[str]) -> list[Section]:
         """Returns all sections of a bundle for these releases."""
-        nodes = [each for each in releases if each != ETCD]
+        nodes = [each for each in releases if each not in (ETCD, RESTIC)]
         return [*self.runtimes(releases), *(self._node_sections(nodes) if nodes else ())]
 
     def runtimes(self, releases: Collection[str]) -> list[Section]:
-        """Returns the sections of the portable runtime and of etcd, if the releases list them."""
+        """Returns the sections of the portable runtime, etcd and restic that the releases list."""
         recipes = {
             PORTABLE: (bundle_runtime.PACKAGES, bundle_runtime.PROGRAMS),
             ETCD: (bundle_runtime.ETCD_PACKAGES, bundle_runtime.ETCD_PROGRAMS),
+            RESTIC: (bundle_runtime.RESTIC_SCRIPT.decode(),),
         }
         layout = bundle_runtime.LAYOUT
         return [
@@ -105,7 +107,8 @@ class Builder:
     def _runtime(self, release: str, part: Path) -> Files:
         name = f"runtime/{release}"
         target = _directory(part, name)
-        build = bundle_runtime.build_etcd if release == ETCD else bundle_runtime.build
+        builds = {ETCD: bundle_runtime.build_etcd, RESTIC: bundle_runtime.build_restic}
+        build = builds.get(release, bundle_runtime.build)
         description = build(self._archive(), self.architecture, target)
         archive = _entry(target / "runtime.tar.gz", f"the {release} runtime")
         return {

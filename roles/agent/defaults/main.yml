@@ -71,6 +71,10 @@ warren_neighbor_table_size: 16384
 # The minimum size of the kernel's connection tracking table, or auto for 131072 entries per GiB of memory, up
 # to 2097152. A higher value on the host is kept, and 0 leaves the limit unchanged.
 warren_conntrack_max: auto
+# The target and schedule for off-site backups of the cluster's state. See docs/operate/scheduled-backups.md.
+warren_state_backup: {}
+# Whether to install restic, so that the host can back up and restore volumes on a schedule.
+warren_backups: "{{ warren_state_backup | length > 0 }}"
 # Additional settings for /etc/warren/warren.toml.
 warren_agent_config: {}
 # The autolock passphrase, used to unlock managers after a restart. Keep it in Ansible Vault. If empty,

@@ -82,6 +82,17 @@ argument_specs:
           memory, up to 2097152. A higher value on the host is kept, and 0 leaves the limit unchanged.
         type: raw
         default: auto
+      warren_state_backup:
+        description: >-
+          The target and schedule for off-site backups of the cluster's state. See
+          docs/operate/scheduled-backups.md.
+        type: dict
+        default: {}
+      warren_backups:
+        description: >-
+          Whether to install restic, so that the host can back up and restore volumes on a schedule. The default is
+          true if C(warren_state_backup) is set.
+        type: bool
       warren_agent_config:
         description: Additional settings for /etc/warren/warren.toml.
         type: raw

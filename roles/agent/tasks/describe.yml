@@ -65,6 +65,8 @@
                 template: kernel-limits.sh.j2
           - absent: /etc/systemd/system/warren-manager.service
             when: "{{ not __agent_is_manager }}"
+          - absent: /etc/warren/state-backup.json
+            when: "{{ not __agent_backs_up_state }}"
           # The original value of each setting is saved for reset.yml. A container cannot load modules.
           - file: /etc/sysctl.d/60-warren.conf
             template: sysctl.conf.j2
@@ -88,6 +90,12 @@
           - unit: "{{ __agent_units }}"
             started: on a node
   register: __agent_component
+
+- name: Describe the program for backups
+  ansible.builtin.include_tasks:
+    file: restic.yml
+    apply: {tags: [agent]}
+  when: (warren_backups | bool or __agent_backs_up_state) and not __agent_programs_only | default(false)
 
 - name: Describe the volume drivers
   ansible.builtin.include_tasks:

@@ -59,6 +59,7 @@ __agent_portable_config:
 __agent_roles: "{{ ansible_facts.warren_host.member.roles | default([]) }}"
 __agent_is_manager: >-
   {{ 'warren_managers' in group_names or 'manager' in __agent_roles }}
+__agent_backs_up_state: "{{ warren_state_backup | length > 0 and __agent_is_manager }}"
 # A worker that is being promoted does not run a manager until the cluster has promoted it.
 __agent_runs_manager: "{{ __agent_is_manager and ('manager' in __agent_roles or not __agent_roles) }}"
 __agent_units: "{{ (['warren-manager.service'] if __agent_runs_manager else []) + ['warren-worker.service'] }}"

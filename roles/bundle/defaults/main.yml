@@ -1,9 +1,9 @@
 ---
 # The directory on the control node in which the offline bundle is built.
 warren_bundle_dir: "{{ role_path | realpath | dirname | dirname }}/bundle"
-# The Debian releases to build the bundle for, `portable` for all hosts with the portable runtime, and `etcd`
-# for the hosts in the group warren_etcd.
-warren_bundle_releases: [bookworm, trixie, portable, etcd]
+# The Debian releases to build the bundle for, `portable` for all hosts with the portable runtime, `etcd`
+# for the hosts in the group warren_etcd, and `restic` for scheduled backups.
+warren_bundle_releases: [bookworm, trixie, portable, etcd, restic]
 # The architectures of the hosts: amd64, arm64 or both. If empty, that of the control node is used.
 warren_bundle_architectures: []
 # The URLs of Debian's archive and of its security archive, from which the portable runtime is built. If empty,

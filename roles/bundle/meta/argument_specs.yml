@@ -11,9 +11,9 @@ argument_specs:
         type: path
         default: "{{ role_path | realpath | dirname | dirname }}/bundle"
       warren_bundle_releases:
-        description: The Debian releases to build for, V(portable) for the portable runtime, and V(etcd) for etcd.
+        description: The Debian releases to build for, V(portable) for the portable runtime, V(etcd) and V(restic).
         type: raw
-        default: [bookworm, trixie, portable, etcd]
+        default: [bookworm, trixie, portable, etcd, restic]
       warren_bundle_architectures:
         description: The architectures of the hosts, V(amd64) or V(arm64). If empty, that of the control node is used.
         type: raw

@@ -13,6 +13,6 @@
     refresh: "{{ __bundle_answers.warren_bundle_refresh }}"
   vars:
     __bundle_answers: >-
-      {{ lookup('warren.core.answers', warren_bundle_releases=['bookworm', 'trixie', 'portable', 'etcd'],
+      {{ lookup('warren.core.answers', warren_bundle_releases=['bookworm', 'trixie', 'portable', 'etcd', 'restic'],
                 warren_bundle_architectures=[], warren_bundle_packages=[], warren_bundle_images=[],
                 warren_bundle_refresh=false) }}

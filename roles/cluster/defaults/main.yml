@@ -36,6 +36,8 @@ warren_cluster_default_access: open
 # Whether to keep tasks from link-local services and from the nodes' private ports. If unset, a new cluster
 # does, and an existing one is left unchanged.
 # warren_cluster_protect_nodes: true
+# The target and schedule for off-site backups of the cluster's state. See docs/operate/scheduled-backups.md.
+warren_state_backup: {}
 # The port of the REST API and the dashboard on managers, such as 7442. 0 disables both.
 warren_gateway_port: 0
 # The networks of proxies in front of the ingress nodes. Their X-Forwarded headers are trusted.

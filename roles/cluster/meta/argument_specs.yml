@@ -120,6 +120,12 @@ argument_specs:
           Whether to keep tasks from link-local services and from the nodes' private ports. If unset, a new cluster
           does, and an existing one is left unchanged.
         type: raw
+      warren_state_backup:
+        description: >-
+          The target and schedule for off-site backups of the cluster's state. See
+          docs/operate/scheduled-backups.md.
+        type: dict
+        default: {}
       warren_cluster_default_access:
         description: >-
           Which tasks may connect to a service without C(allow_from). V(open) allows all tasks, and V(closed)

@@ -1,5 +1,19 @@
 ---
-# Ends a restore with what the backup could not bring back.
+# Ends a restore with the data that has snapshots, and with what no backup could bring back.
+- name: Restore the images and the volumes from their snapshots
+  warren.core.warren_restore:
+    state: completed
+    name: "{{ warren_cluster_name }}"
+    offsite: "{{ __cluster_restore_offsite }}"
+    bundle: "{{ __cluster_restic_bundle }}"
+    take_over: "{{ warren_restore_take_over | default(false) }}"
+  delegate_to: localhost
+  run_once: true
+  vars:
+    ansible_connection: warren.core.control_node
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  when: __cluster_restores_offsite and (__cluster_backup.resumed or not ansible_check_mode)
+
 - name: List the volumes and image blobs on the host, because there is no cluster to ask yet
   ansible.builtin.command:
     argv:
@@ -29,6 +43,10 @@
     src: "{{ warren_cluster_restore_from }}"
     passphrase: "{{ warren_cluster_restore_passphrase | default(omit, true) }}"
     passphrase_file: "{{ warren_cluster_restore_passphrase_file | default(omit, true) }}"
+    offsite: "{{ __cluster_restore_offsite }}"
+    bundle: "{{ __cluster_restic_bundle }}"
+    marks: ["{{ __cluster_backup.mark }}"]
+    take_over: "{{ warren_restore_take_over | default(false) }}"
     inventories: "{{ ansible_inventory_sources }}"
     files: >-
       {{ ansible_play_hosts | map('extract', hostvars, '__cluster_node_files') | select('defined') | list | combine

@@ -8,12 +8,24 @@
   failed_when: false
   when: __cluster_is_manager and inventory_hostname in __cluster_answers.members
 
+- name: Build restic for the control node
+  ansible.builtin.include_role:
+    name: warren.core.bundle
+    tasks_from: restic
+    apply: {tags: [always]}
+  vars:
+    __bundle_restic_for: [""]
+  when: __cluster_restores_offsite
+
 - name: Verify the backup and probe the managers that it lists
   warren.core.warren_restore:
     state: verified
     src: "{{ warren_cluster_restore_from }}"
     passphrase: "{{ warren_cluster_restore_passphrase | default(omit, true) }}"
     passphrase_file: "{{ warren_cluster_restore_passphrase_file | default(omit, true) }}"
+    offsite: "{{ __cluster_restore_offsite }}"
+    bundle: "{{ __cluster_restic_bundle }}"
+    at: "{{ warren_restore_at | default(omit) }}"
     marks: "{{ __cluster_marks }}"
     addresses: "{{ __cluster_managers | map('extract', hostvars, 'ansible_host') | select('defined') }}"
   delegate_to: localhost

@@ -28,6 +28,9 @@
         src: "{{ warren_cluster_restore_from }}"
         passphrase: "{{ warren_cluster_restore_passphrase | default(omit, true) }}"
         passphrase_file: "{{ warren_cluster_restore_passphrase_file | default(omit, true) }}"
+        offsite: "{{ __cluster_restore_offsite }}"
+        bundle: "{{ __cluster_restic_bundle }}"
+        marks: ["{{ __cluster_backup.mark }}"]
         copy: "{{ __cluster_copy.path }}"
       delegate_to: localhost
       run_once: true

@@ -78,3 +78,16 @@ __cluster_acme:
   binding_secret: "{{ warren_acme_binding_secret }}"
   dns_hook: "{{ warren_acme_dns_hook }}"
   profile: "{{ warren_acme_profile }}"
+__cluster_target_keys: [repository, password, env, ca_certificate, ssh_key, known_hosts]
+__cluster_state_items: "{{ warren_state_backup | dict2items }}"
+__cluster_state_keep: "{{ warren_state_backup.keep | default({'hourly': 24, 'daily': 7, 'weekly': 4, 'monthly': 6}) }}"
+__cluster_state_schedule: >-
+  {{ {'schedule': '@hourly'}
+     | combine(__cluster_state_items | rejectattr('key', 'in', __cluster_target_keys) | items2dict,
+               {'keep': __cluster_state_keep if __cluster_state_keep is mapping else {'last': __cluster_state_keep}}) }}
+# Without a file, a restore reads the backups of the state.
+__cluster_restores_offsite: "{{ warren_cluster_restore_from == warren_state_backup.repository | default(none) }}"
+__cluster_restore_offsite: >-
+  {{ __cluster_state_items | selectattr('key', 'in', __cluster_target_keys) | items2dict
+     if __cluster_restores_offsite else {} }}
+__cluster_restic_bundle: "{{ warren_bundle | default('') or warren_bundle_cache | default('') ~ '/restic-local' }}"

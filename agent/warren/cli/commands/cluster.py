@@ -11,6 +11,7 @@ from warren.cli.commands import (
     cluster_lease,
     cluster_rebalance,
     cluster_update,
+    snapshots,
     store,
 )
 from warren.cli.commands import node as nodes
@@ -76,6 +77,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
     cluster_update.register(commands, shared)
     cluster_backup.register(commands, shared)
+    snapshots.register_for_cluster(commands, shared)
     cluster_autolock.register(commands, shared)
     cluster_lease.register(commands, shared)
     cluster_rebalance.register(commands, shared)
@@ -317,6 +319,13 @@ def _network_rows(view: ClusterView) -> list[tuple[str, str]]:
     ]
 
 
+def _backup_rows(view: ClusterView) -> list[tuple[str, str]]:
+    if view.state_backup is None:
+        return []
+    summary = "age {}, tested {}".format(*snapshots.ages(view.state_backup))
+    return [("State backup", view.state_backup.blocker or summary)]
+
+
 def _summary_rows(view: ClusterView, storage: StoreView) -> list[tuple[str, str]]:
     managers = ", ".join(
         each.node.spec.name + ("" if each.reachable else " (unreachable)") for each in view.managers
@@ -328,6 +337,7 @@ def _summary_rows(view: ClusterView, storage: StoreView) -> list[tuple[str, str]
         ("Nodes", f"{view.nodes_ready} of {view.nodes} ready"),
         *([("Silent nodes", view.silence or str(view.nodes_silent))] if view.nodes_silent else []),
         ("Autolock", _autolock_status(view)),
+        *_backup_rows(view),
         ("Services", f"{view.services} with {view.tasks_running} running tasks"),
         *_network_rows(view),
         ("Node down after", format_duration(view.spec.node_down_after)),

@@ -14,6 +14,7 @@ from warren.cli.common import Options, Subparsers
 from warren.cli.output import log_streams
 from warren.cli.output.log_streams import LogSource
 from warren.core.services import log_sources
+from warren.model import units
 from warren.model.errors import InvalidInput, NotFound
 from warren.model.units import parse_duration
 
@@ -63,11 +64,10 @@ def parse_time(text: str) -> datetime:
     except (ValueError, OverflowError):
         pass
     try:
-        found = datetime.fromisoformat(text)
+        return units.parse_time(text)
     except ValueError:
         message = f"{text!r} is neither a duration such as 10m nor a time such as 2026-06-01T12:00"
         raise argparse.ArgumentTypeError(message) from None
-    return found.replace(tzinfo=UTC) if found.tzinfo is None else found.astimezone(UTC)
 
 
 def logs(options: Options) -> int:

@@ -7,9 +7,9 @@ from functools import partial
 from typing import Any
 
 from warren.cli import common, deploy, resources
-from warren.cli.commands import volume_backup, volume_driver_check, volume_move
+from warren.cli.commands import snapshots, volume_backup, volume_driver_check, volume_move
 from warren.cli.common import Options, Subparsers
-from warren.model import kinds
+from warren.model import kinds, manifest_text
 from warren.model.errors import FailedPrecondition
 from warren.model.manifest import parse_volume
 from warren.model.units import format_bytes_short
@@ -51,6 +51,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser = group.add("resume", summary, resume)
     common.add_dry_run_option(parser)
     volume_move.register(group)
+    snapshots.register_for_volumes(group)
     volume_backup.register(commands, shared)
     volume_driver_check.register(commands, shared)
 
@@ -84,6 +85,11 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
         help="allow several tasks to write to the volume concurrently",
     )
     parser.add_argument(
+        "--backup",
+        metavar="SETTINGS",
+        help="scheduled backups, such as '{target: offsite, live: true}', or '{}' for none",
+    )
+    parser.add_argument(
         "-l",
         "--label",
         action="append",
@@ -94,7 +100,11 @@ def _add_spec_options(parser: argparse.ArgumentParser) -> None:
 
 
 def _show(options: Options, views: Sequence[VolumeView]) -> int:
-    code = resources.table(kinds.VOLUME, HEADERS, _row)(options, views)
+    show = resources.table(kinds.VOLUME, HEADERS, _row)
+    if any(view.backup for view in views):
+        headers = (*HEADERS, "BACKUP", "TESTED")
+        show = resources.table(kinds.VOLUME, headers, lambda v: _row(v) + snapshots.ages(v.backup))
+    code = show(options, views)
     for view in views:
         if view.data_missing or view.volume.hold is not None or view.volume.scaled_down:
             common.print_stderr(view.trouble)
@@ -153,7 +163,12 @@ def manifest(options: Options, name: str) -> dict[str, Any]:
         "shared": options.shared,
         "labels": common.parse_pairs(options.label, "--label"),
     }
-    return {"name": name, **{key: value for key, value in given.items() if value}}
+    backup = (
+        {"backup": manifest_text.document_in(options.backup.encode(), "--backup")}
+        if options.backup
+        else {}
+    )
+    return {"name": name, **{key: value for key, value in given.items() if value}, **backup}
 
 
 def resize(options: Options) -> int:

@@ -6,6 +6,7 @@ root, and is world-writable otherwise.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from copy import deepcopy
 from typing import Any
 
 from warren.compose.converting import modes, names, references, snapshots
@@ -24,6 +25,10 @@ def declared(scope: ProjectScope, services: Sequence[Manifest]) -> Iterator[Mani
             if "{{" in str(definition.get("name")) and not any(_mounts(s, name) for s in services):
                 continue  # Warren creates the volumes of a per-slot mount.
             result[name] = {**references.named(name, definition), **_driver(key, definition, scope)}
+            result[name] |= _backup(key, definition, scope)
+        elif definition.get("x-warren"):
+            text = "is only valid for a volume that the project creates"
+            scope.diagnostics.rejected(f"volumes.{key}.x-warren", text)
     for name, volume in result.items():
         writers = [each for each in services if name in _written(each)]
         if "driver" not in volume and not snapshots.is_snapshot(volume):
@@ -86,6 +91,21 @@ def _driver(key: str, definition: Mapping[str, Any], scope: ProjectScope) -> Man
         text = f"{', '.join(options)}: a volume is a directory on the node's disk"
         scope.diagnostics.ignored(f"volumes.{key}.driver_opts", text)
     return {}
+
+
+def _backup(key: str, definition: Mapping[str, Any], scope: ProjectScope) -> Manifest:
+    """Converts `x-warren`. Its backup may name the project's jobs and volumes by their keys."""
+    own, project = deepcopy(definition.get("x-warren") or {}), scope.project
+    if not isinstance(own, dict) or own.keys() - {"backup"}:
+        scope.diagnostics.rejected(f"volumes.{key}.x-warren", "must be a mapping with only backup")
+        return {}
+    if isinstance(backup := own.get("backup"), dict):
+        for hook in (backup.get("before"), backup.get("restore_test")):
+            if isinstance(hook, dict) and str(hook.get("job")) in project.services:
+                hook["job"] = names.project_scoped(project, hook["job"])
+        if (other := str(backup.get("copy_of"))) in project.volumes:
+            backup["copy_of"] = names.resource_name(project, other, project.volumes[other])
+    return own
 
 
 def _nfs(options: Mapping[str, Any]) -> Manifest:

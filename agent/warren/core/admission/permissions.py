@@ -18,8 +18,8 @@ from warren.model.pushed_images import pushed_name
 from warren.model.secrets import FileKind
 from warren.model.services import ServiceSpec, TaskTemplate
 from warren.model.volumes import MountKind, MountSpec
+from warren.state import backups, kind_commands, mounts, provenances, references
 from warren.state import commands as c
-from warren.state import kind_commands, mounts, provenances, references
 from warren.state.cluster import ClusterState
 
 DEPLOYER_KINDS = frozenset(each.key for each in kinds.DECLARED if each.deployer)
@@ -61,6 +61,10 @@ def check_deployer(state: ClusterState, command: c.Command, user: str) -> None:
             what = f"node {node.spec.name}" if node is not None else str(key)
             what = "the cluster" if key.kind is ObjectKind.CLUSTER else what
             raise PermissionDenied(f"{user} is a deployer, and cannot change {what}")
+    new = {e.spec.name for e in commands if isinstance(e, c.PutSecret) and e.spec.backup_target}
+    for name in (key.name for key in keys if key.kind is ObjectKind.SECRET):
+        if name in new or backups.is_target(state, name):
+            raise PermissionDenied(f"{user} is a deployer, and cannot change backup target {name}")
     protected = list(_dependencies(state))
     keys += _overridden_jobs(state, command) if protected else ()
     for needed in protected:
@@ -98,6 +102,9 @@ def changed_keys(state: ClusterState, command: c.Command) -> tuple[ObjectKey, ..
             return (*command.owned, *(each.object for each in command.declared))
         case c.ReplaceTask() if command.task_id in state.tasks:
             return (ObjectKey(kind=ObjectKind.SERVICE, name=state.tasks[command.task_id].service),)
+        case c.BeginBackupRun() | c.SetBackupRun():
+            kind = ObjectKind.VOLUME if command.name else ObjectKind.CLUSTER
+            return (ObjectKey(kind=kind, name=command.name),)
         case c.BeginVolumeMove():
             return tuple(ObjectKey(kind=ObjectKind.VOLUME, name=each) for each in command.copy_ids)
         case _ if type(command) in _NAMED_OBJECTS:

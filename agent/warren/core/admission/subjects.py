@@ -17,6 +17,7 @@ from warren.core.volumes import slot_volumes
 from warren.model import containers
 from warren.model.accesses import AccessRole
 from warren.model.admission import BUILT_IN_KINDS, AdmissionPolicySpec, Spec
+from warren.model.backups import BackupAction
 from warren.model.custom_resources import CustomResourceSpec
 from warren.model.kinds import BY_KEY
 from warren.model.provenance import ObjectKey, ObjectKind
@@ -30,7 +31,7 @@ from warren.state import provenances, references
 from warren.state.cluster import ClusterState
 
 _Put = c.PutService | c.StartRollout | c.PutRoute | c.PutVolume | c.PutCustomResource
-_Evaluated = _Put | c.StartRun | c.ReleaseVolume | c.BeginVolumeMove | c.PutImage
+_Evaluated = _Put | c.StartRun | c.ReleaseVolume | c.BeginVolumeMove | c.BeginBackupRun | c.PutImage
 
 
 class Cause(Enum):
@@ -95,6 +96,9 @@ def of_command(state: ClusterState, command: c.Command) -> Iterator[Subject]:
             case c.BeginVolumeMove():
                 for name in member.copy_ids:
                     yield from _of_move(state, name, state.nodes[member.target_id].spec.name)
+            case c.BeginBackupRun() if member.run.action is BackupAction.RESTORE:
+                if state.volumes[member.name].is_local:
+                    yield from _of_move(state, member.name, member.run.node_name)
             case c.PutImage():
                 yield from _of_push(state, member.image)
     yield from change.hook_runs()

@@ -182,6 +182,7 @@ def _still_references(state: ClusterState, user: str, kind: FileKind, name: str)
         return False
     if kind is FileKind.SECRET:
         of_routes = (secret for route in found.spec.routes for secret in routes.secrets_of(route))
-        if name in (*references.pull_secrets(found.spec), *of_routes):
+        target = found.spec.slot_backup and found.spec.slot_backup.target
+        if name in (*references.pull_secrets(found.spec), *of_routes, target):
             return True
     return any(each.name == name for each in references.of_kind(found.spec, kind))

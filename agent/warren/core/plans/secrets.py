@@ -44,6 +44,11 @@ def merge_secret(before: SecretSpec | None, given: SecretSpec, fields: Iterable[
     """Returns the complete secret spec, taking the given `fields` from `given`."""
     path = given.name or "secret"
     merged = merging.merge(before, given, {"name", *fields}, path=path)
+    if before is not None and before.backup_target != merged.backup_target:
+        what = "a backup target" if before.backup_target else "an ordinary secret"
+        raise InvalidInput(f"cannot be changed: {path} is {what}", path=f"{path}.backup_target")
+    if merged.backup_target and (merged.export_to or merged.from_):
+        raise InvalidInput("a backup target cannot be shared with another cluster", path=path)
     return manifest.parse_secret(manifest.to_dict(merged))[0]
 
 

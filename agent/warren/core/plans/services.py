@@ -9,6 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import TypeVar
 
+from warren.core.backups import settings as backup_settings
 from warren.core.base import names
 from warren.core.jobs import cron
 from warren.core.plans import dependencies, discards
@@ -166,6 +167,7 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     service_mesh_specs.check(spec, state)
     stateful_specs.check(spec, state)
     mount_specs.check(spec, state)
+    backup_settings.check_service(state, spec)
     placement_specs.check(spec, state)
     dependency_specs.check(spec, state)
     registry_credentials.check(spec, state)

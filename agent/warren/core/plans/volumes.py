@@ -5,6 +5,7 @@ from dataclasses import replace
 from datetime import timedelta
 from itertools import chain
 
+from warren.core.backups import settings as backup_settings
 from warren.core.placement import filters, volume_filters
 from warren.core.specs import merging, mount_specs
 from warren.core.volumes import volume_drivers
@@ -64,6 +65,7 @@ def check(state: ClusterState, spec: VolumeSpec) -> None:
     """Raises InvalidInput for an invalid spec, or FailedPrecondition if it conflicts with the
     state.
     """
+    backup_settings.check_volume(state, spec)
     stored = state.volumes.get(spec.name)
     if stored is not None:
         _check_changes(stored, spec)
@@ -149,7 +151,7 @@ def check_hold(state: ClusterState, name: str, timeout: timedelta) -> Volume:
         raise InvalidInput("must be between 0 and one year", path="timeout")
     if volume.removing:
         raise FailedPrecondition(f"volume {name} is being removed")
-    _check_not_moving(volume)
+    _check_not_busy(volume)
     one_offs = (
         t.service for t in mounts.live_tasks(state, name) if t.template.one_off and t.node_id
     )
@@ -189,7 +191,7 @@ def check_release(state: ClusterState, name: str, node: str, copy: str = "") -> 
         raise InvalidInput(f"node {node} not found", path="node")
     if copy and (node, copy) != (volume.node_name, volume.id):
         _check_copy(volume, VolumeCopy(node=node, id=copy))
-    _check_not_moving(volume)
+    _check_not_busy(volume)
     having = sorted(task.name for task in mounts.live_tasks(state, name) if task.node_id)
     if having:
         raise FailedPrecondition(apply_volumes.mounted_message(name, tuple(having)))
@@ -208,15 +210,15 @@ def _check_copy(volume: Volume, copy: VolumeCopy) -> None:
 def check_unused(state: ClusterState, name: str) -> None:
     """Raises FailedPrecondition with a list of users if the volume is in use."""
     if name in state.volumes:
-        _check_not_moving(state.volumes[name])
+        _check_not_busy(state.volumes[name])
     users = mounts.users(state, name)
     if users:
         raise FailedPrecondition(apply_volumes.in_use_message(name, users))
 
 
-def _check_not_moving(volume: Volume) -> None:
-    if volume.is_moving:
-        raise FailedPrecondition(apply_volumes.moving_message(volume))
+def _check_not_busy(volume: Volume) -> None:
+    if message := apply_volumes.busy_message(volume):
+        raise FailedPrecondition(message)
 
 
 def view(state: ClusterState, name: str, usage: VolumeUsage | None = None) -> VolumeView:

@@ -28,6 +28,7 @@ class Kind(Enum):
     MANAGER = "manager"
     NODE = "node"
     VOLUME = "volume"
+    BACKUP = "backup"
     SERVICE = "service"
     JOB = "job"
     ROLLOUT = "rollout"

@@ -8,6 +8,7 @@ CLI shows, so both give the same reason. Any manager can compute the list, also 
 from datetime import datetime
 
 from warren.core.problems import (
+    backups,
     control_plane,
     extensions,
     federation,
@@ -31,6 +32,7 @@ def find(state: ClusterState, facts: ManagerFacts, now: datetime) -> tuple[Probl
         *control_plane.find(state, facts, now),
         *nodes.find(state, now),
         *volumes.find(state, now),
+        *backups.find(state, now),
         *services.find(state, now),
         *jobs.find(state, now),
         *routes.find(state, now),

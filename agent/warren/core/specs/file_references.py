@@ -22,7 +22,7 @@ from warren.model.secrets import (
     SecretReference,
 )
 from warren.model.services import ServiceSpec, same_template
-from warren.state import mounts, references
+from warren.state import backups, mounts, references
 from warren.state.cluster import ClusterState
 
 R = TypeVar("R", SecretReference, ConfigReference)
@@ -93,6 +93,8 @@ def _pin_reference(reference: R, kept: dict[str, int], state: ClusterState, path
     found = references.stored(state, kind).get(reference.name)
     if found is None:
         raise FailedPrecondition(f"{path}.name: {kind.value} {reference.name} not found")
+    if kind is FileKind.SECRET and backups.is_target(state, reference.name):
+        raise InvalidInput(f"{reference.name} is a backup target", path=f"{path}.name")
     # The service's tasks wait for the first version of an imported file.
     numbers = [each.number for each in found.versions] or [1]
     if reference.version:

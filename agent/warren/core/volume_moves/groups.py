@@ -24,6 +24,7 @@ from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Task
 from warren.model.volumes import MountSpec, Volume
 from warren.state import mounts, references
+from warren.state.apply.volumes import busy_message
 from warren.state.cluster import ClusterState
 
 _SOURCE_FILTERS = (
@@ -86,6 +87,8 @@ class MoveGroup:
                 return immovable_message(volume)
             if volume.removing:
                 return f"volume {volume.spec.name} is being removed"
+            if volume.is_restoring:
+                return busy_message(volume)
             if reason := mounts.unavailable_reason(self.state, volume):
                 return reason
             if volume.scaled_down:

@@ -35,7 +35,7 @@ class MeshImagePeers:
 
     def __init__(
         self,
-        store: ContentStore,
+        store: ContentStore | None,
         *,
         ca: Path,
         certificate: Path,
@@ -43,7 +43,10 @@ class MeshImagePeers:
         port: int = PORT,
         stall_timeout: float = 20.0,
     ) -> None:
-        """A transfer fails if it moves less than 256 KiB in `stall_timeout` seconds."""
+        """A transfer fails if it moves less than 256 KiB in `stall_timeout` seconds.
+
+        Without a `store`, it can only fetch.
+        """
         self._store = store
         self._ca, self._certificate, self._key = ca, certificate, key
         self._port = port
@@ -120,6 +123,7 @@ class MeshImagePeers:
             task.add_done_callback(self._connections.discard)
 
     async def _respond(self, client: socket.socket, address: str) -> None:
+        assert self._store is not None
         from warren.drivers.images import image_http
 
         loop, reader = asyncio.get_running_loop(), asyncio.StreamReader()

@@ -10,6 +10,7 @@ import asyncio
 import logging
 from collections.abc import AsyncGenerator, Iterator
 from dataclasses import replace
+from datetime import datetime
 
 import warren
 from warren.api import convert, warren_pb2
@@ -40,7 +41,7 @@ class BackupApi:
         state = await self._context.store.barrier()
         if not caller.is_root:
             state = _without_ca_key(state)
-        head = self._head(state)
+        head = head_of(state, self._context.now())
         logger.info("backup at index %s started for %s", state.index, caller.name)
         yield warren_pb2.BackupPart(head=convert.to_message(head))
         parts = _parts(store.snapshot_chunks(state))
@@ -49,18 +50,20 @@ class BackupApi:
         self._context.backups.set(head.created_at)
         logger.info("backup at index %s sent to %s", state.index, caller.name)
 
-    def _head(self, state: ClusterState) -> BackupHead:
-        cluster = cluster_of(state)
-        return BackupHead(
-            cluster=cluster.spec.name,
-            cluster_id=cluster.id,
-            created_at=self._context.now(),
-            index=state.index,
-            nodes=len(state.nodes),
-            services=len(state.services),
-            commands_version=versions.COMMANDS_VERSION,
-            warren=warren.__version__,
-        )
+
+def head_of(state: ClusterState, now: datetime) -> BackupHead:
+    """Returns the description of a backup of this state."""
+    cluster = cluster_of(state)
+    return BackupHead(
+        cluster=cluster.spec.name,
+        cluster_id=cluster.id,
+        created_at=now,
+        index=state.index,
+        nodes=len(state.nodes),
+        services=len(state.services),
+        commands_version=versions.COMMANDS_VERSION,
+        warren=warren.__version__,
+    )
 
 
 def _without_ca_key(state: ClusterState) -> ClusterState:

@@ -6,6 +6,7 @@ from datetime import timedelta
 
 import warren
 from warren.api import convert, warren_pb2
+from warren.core.backups import settings as backup_settings
 from warren.core.cluster import ca_rotation, capacity, identity_rotation, task_networks
 from warren.core.cluster.failure_detector import Silence
 from warren.core.federation import credentials, link_settings
@@ -50,6 +51,7 @@ MUTABLE_FIELDS = (
     "link_network",
     "border_port",
     "protect_nodes",
+    "state_backup",
 )
 """The fields of `ClusterSpec` that can change, including everything nested in them. The others are
 part of every node's files and network, so they are fixed when the cluster is created.
@@ -97,6 +99,8 @@ class ClusterApi:
             ca_peerings_left=credentials.outdated_peers(state),
             commands_version=self._context.store.commands_version,
             store=await store_view(self._context),
+            state_backup=backup_settings.of_state(state, self._context.now()),
+            restored_at=cluster_of(state).restored_at,
         )
         if self._context.is_leader() and (silence := self._silence()).count:
             view = replace(view, nodes_silent=silence.count, silence=silence.summary)
@@ -134,6 +138,7 @@ class ClusterApi:
             task_networks.check_change(state, cluster.spec, after)
             link_settings.check_cluster(state, cluster.spec, after)
             route_specs.check_settings(after.ingress)
+            backup_settings.check_cluster(after)
             service_mesh_specs.check_reopening(state, after)
             edit = SpecEdit(before=cluster.spec, after=after, version=cluster.version)
             expected = request.expected_version or cluster.version

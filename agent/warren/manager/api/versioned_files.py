@@ -13,6 +13,7 @@ from warren.core.specs import shared_files
 from warren.core.specs.merging import SpecEdit
 from warren.manager.api.writes import WriteIntent, WriteOptions
 from warren.manager.context import ManagerContext
+from warren.model import backup_targets
 from warren.model.secrets import ConfigSpec, FileKind, SecretSpec
 from warren.model.views import ConfigApplied, SecretApplied
 from warren.state import references
@@ -31,6 +32,8 @@ def check_value(
     secrets.check_value(kind, spec.name, value, is_new=is_new)
     if value is not None:
         secrets.check_users(state, kind, spec.name, value)
+        if isinstance(spec, SecretSpec) and spec.backup_target:
+            backup_targets.decode(value, spec.name)
 
 
 def put_fields(

@@ -1,10 +1,12 @@
 """Applies, gets, lists, deletes, releases and holds volumes, and queries nodes for their sizes."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
+from warren.core.backups import settings as backup_settings
 from warren.core.plans import volumes
 from warren.core.specs.merging import SpecEdit
 from warren.core.volumes import volume_drivers
@@ -23,6 +25,7 @@ from warren.manager.context import ManagerContext
 from warren.manager.workers.sessions import Sessions
 from warren.model import kinds
 from warren.model.errors import WarrenError
+from warren.model.views import VolumeView
 from warren.model.volumes import Volume, VolumeHold, VolumeSpec, VolumeUsage
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
@@ -84,8 +87,7 @@ class VolumesApi(KindApi):
         requested = (found,) if found is not None and request.usage else ()
         usages = await self._usages(state, requested)
         usage = usages.get(found.id) if found is not None else None
-        view: warren_pb2.VolumeView = convert.to_message(volumes.view(state, request.name, usage))
-        return view
+        return self._converter(state)(volumes.view(state, request.name, usage))
 
     async def list_volumes(
         self, request: warren_pb2.ListVolumesRequest, caller: ApiCaller
@@ -93,8 +95,14 @@ class VolumesApi(KindApi):
         state = time_slices.detached(await self._context.read(stale=request.stale))
         usages = await self._usages(state, state.volumes.values() if request.usage else ())
         views = volumes.views(state, usages)
-        messages = await time_slices.map_sliced(convert.to_message, views)
+        messages = await time_slices.map_sliced(self._converter(state), views)
         return warren_pb2.ListVolumesResponse(volumes=messages)
+
+    def _converter(self, state: ClusterState) -> Callable[[VolumeView], warren_pb2.VolumeView]:
+        backup_of = backup_settings.of_volumes(state, self._context.now())
+        return lambda view: convert.to_message(
+            replace(view, backup=backup_of(view.volume.spec.name))
+        )
 
     async def _usages(self, state: ClusterState, requested: Iterable[Volume]) -> Usages:
         """Returns the usage of the volumes whose nodes respond."""

@@ -63,6 +63,8 @@ class VolumeRemover:
         nodes = volume_drivers.deleting_nodes(self._context.store.state, volume)
         session = next(filter(None, map(self._sessions.get, nodes)), None)
         # The record of a move's leftover is the evidence for deleting it, so that goes first.
+        if volume.backups is not None and volume.backups.live_run is not None:
+            return False
         if session is None or any(self._sessions.get(each.node_id) for each in volume.leftovers):
             return False
         try:

@@ -90,6 +90,7 @@ _RESPONSE_KINDS = frozenset(
         "measured",
         "volumes",
         "transfer",
+        "backup",
         "hold",
         "images",
         "image_examined",

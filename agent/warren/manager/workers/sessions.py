@@ -13,6 +13,7 @@ from collections.abc import AsyncGenerator, Callable, Iterator, Sequence
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
+from warren.model.backups import BackupOrder, BackupReport
 from warren.model.conditions import NodeCondition
 from warren.model.edges import EdgeReport
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WarrenError
@@ -54,6 +55,7 @@ Message = (
     | warren_pb2.MeshMeasured
     | warren_pb2.VolumesAnswer
     | warren_pb2.TransferAnswer
+    | warren_pb2.BackupAnswer
     | warren_pb2.HoldAnswer
     | warren_pb2.ImagesAnswer
     | warren_pb2.ImageExamined
@@ -336,6 +338,19 @@ class Session:
             result = await request.single_response(timeout)
             assert isinstance(result, warren_pb2.TransferAnswer)
             return convert.from_message(result.status, TransferStatus)
+
+    async def backup(self, volume: Volume, order: BackupOrder) -> BackupReport:
+        """Starts or checks a step of a volume's backup or restore on this node."""
+        with _Request(self) as request:
+            command = warren_pb2.BackupCommand(
+                request_id=request.id,
+                volume=convert.to_message(volume),
+                order=convert.to_message(order),
+            )
+            self.send(warren_pb2.ManagerMessage(backup=command))
+            result = await request.single_response(HOLD_TIMEOUT)
+            assert isinstance(result, warren_pb2.BackupAnswer)
+            return convert.from_message(result.report, BackupReport)
 
     async def hold(self, order: HoldOrder) -> Sequence[str]:
         """Acts on this node's copies of pushed images, and returns the digests that it reports."""

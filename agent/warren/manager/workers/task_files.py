@@ -29,7 +29,7 @@ from warren.model.secrets import (
 )
 from warren.model.services import RegistryAuth, TaskTemplate
 from warren.model.tasks import Task
-from warren.state import references
+from warren.state import backups, references
 from warren.state.cluster import ClusterState
 from warren.store.encryption import SecretCipher
 from warren.store.locking import Keyring
@@ -58,7 +58,18 @@ class SecretDecryptor:
         secret = state.secrets[name]
         if not secret.versions:
             raise FailedPrecondition(f"secret {name} has not arrived from {secret.spec.from_} yet")
-        return self.sealer(state).open(name, secret.newest)
+        return self._open(state, name, secret.newest)
+
+    def backup_target(self, state: ClusterState, name: str) -> bytes:
+        """Returns the latest value of a backup target, which no other method returns."""
+        if not backups.is_target(state, name):
+            raise FailedPrecondition(f"backup target {name} not found")
+        return self.sealer(state).open(name, state.secrets[name].newest)
+
+    def _open(self, state: ClusterState, name: str, version: SecretVersion) -> bytes:
+        if backups.is_target(state, name):
+            raise FailedPrecondition(f"secret {name} is a backup target")
+        return self.sealer(state).open(name, version)
 
     def value(self, state: ClusterState, key: FileKey) -> bytes | None:
         """Returns a secret version, or None if it does not exist or cannot be decrypted now."""
@@ -66,7 +77,7 @@ class SecretDecryptor:
         if not isinstance(version, SecretVersion):
             return None
         try:
-            return self.sealer(state).open(key.name, version)
+            return self._open(state, key.name, version)
         except WarrenError:
             return None
 
@@ -91,7 +102,7 @@ class SecretDecryptor:
             if isinstance(version, ConfigVersion):
                 return TaskFile(key=key, data=version.data)
             if isinstance(version, SecretVersion):
-                return TaskFile(key=key, data=self.sealer(state).open(key.name, version))
+                return TaskFile(key=key, data=self._open(state, key.name, version))
             raise FailedPrecondition(f"{key} not found")
         except WarrenError as error:
             logger.error("%s", error)

@@ -19,6 +19,7 @@ from warren.state import commands as c
 from warren.state.apply import (
     admission,
     autoscaling,
+    backups,
     catalogs,
     certificates,
     cluster,
@@ -265,6 +266,12 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return volume_moves.cancel(state, command)
         case c.ForgetVolumeLeftover():
             return volume_moves.forget_leftover(state, command)
+        case c.BeginBackupRun():
+            return backups.begin(state, command)
+        case c.SetBackupRun():
+            return backups.advance(state, command)
+        case c.TakeOver():
+            return backups.take_over(state)
         case c.PutImage():
             return images.put(state, command)
         case c.PutImageTag():

@@ -76,6 +76,9 @@ def run_template(spec: ServiceSpec, policy: JobPolicy, command: c.StartRun) -> T
             architectures=command.architectures,
             pushed=command.pushed,
         )
+    if command.node:
+        constraints = (*template.placement.constraints, f"node.name == {command.node}")
+        template = replace(template, placement=replace(template.placement, constraints=constraints))
     restart: RestartPolicy = replace(
         template.restart,
         condition=RestartCondition.ON_FAILURE if policy.backoff_limit else RestartCondition.NONE,

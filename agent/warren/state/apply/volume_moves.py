@@ -30,7 +30,7 @@ def begin(state: ClusterState, command: c.BeginVolumeMove) -> ClusterState:
     for name, copy_id in sorted(command.copy_ids.items()):
         volume = existing(state.volumes, name, "volume")
         is_there = volume.is_directory and volume.node_id == command.source_id != target.id
-        if not is_there or volume.removing or volume.is_moving:
+        if not is_there or volume.removing or volume.is_moving or volume.is_restoring:
             raise Rejection("Conflict", f"volume {name} was modified")
         move = VolumeMove(
             id=command.id,

@@ -6,6 +6,7 @@ so that its record is deleted only after its data.
 """
 
 from warren.model import containers
+from warren.model.backups import BackupStatus
 from warren.model.nodes import Node
 from warren.model.records import replace
 from warren.model.services import TaskTemplate
@@ -51,7 +52,7 @@ def remove(state: ClusterState, command: c.RemoveVolume) -> ClusterState:
     volume = existing(state.volumes, command.name, "volume")
     if volume.removing:
         return state
-    _require_not_moving(volume)
+    _require_not_busy(volume)
     if command.expected_version:
         expect_version(volume, command.expected_version, f"volume {command.name}")
     users = mounts.users(state, command.name)
@@ -59,7 +60,7 @@ def remove(state: ClusterState, command: c.RemoveVolume) -> ClusterState:
         raise Rejection("FailedPrecondition", in_use_message(command.name, users))
     # Of the drivers for network storage, only programs delete data.
     has_data = volume.node_id in state.nodes if volume.is_local else volume.traits is not None
-    if not has_data:
+    if not has_data and (volume.is_local or volume.backups is None):  # Tests leave copies.
         return replace(state, volumes=maps.without(state.volumes, command.name))
     leaving = replace(volume, removing=True, version=state.index, updated_at=command.now)
     return _with_volume(state, leaving)
@@ -84,7 +85,7 @@ def release(state: ClusterState, command: c.ReleaseVolume) -> ClusterState:
     volume = existing(state.volumes, command.name, "volume")
     if command.expected_version:
         expect_version(volume, command.expected_version, f"volume {command.name}")
-    _require_not_moving(volume)
+    _require_not_busy(volume)
     mounted_by = sorted(
         task.name for task in mounts.live_tasks(state, command.name) if task.node_id
     )
@@ -106,12 +107,18 @@ def release(state: ClusterState, command: c.ReleaseVolume) -> ClusterState:
         node_id=node.id if node is not None else "",
         node_name=command.node,
         move=None,
+        # Retention never deletes the snapshots of the old data, because a new series begins.
+        backups=_without_series(volume) if starts_over else volume.backups,
         # An old copy may now be the only one, so it is no longer deleted.
         leftovers=tuple(each for each in volume.leftovers if each.is_incoming),
         version=state.index,
         updated_at=command.now,
     )
     return _with_volume(state, after)
+
+
+def _without_series(volume: Volume) -> BackupStatus | None:
+    return replace(volume.backups, series="") if volume.backups is not None else None
 
 
 def set_data(state: ClusterState, command: c.SetVolumeData) -> ClusterState:
@@ -128,7 +135,7 @@ def hold(state: ClusterState, command: c.HoldVolume) -> ClusterState:
     """Holds a volume. Its version stays, because no setting of the user changes."""
     volume = existing(state.volumes, command.name, "volume")
     _require_not_removing(volume)
-    _require_not_moving(volume)
+    _require_not_busy(volume)
     if command.renews and (volume.hold is None or volume.hold.since != command.hold.since):
         raise Rejection("Conflict", f"the hold of volume {command.name} has ended")
     return _with_volume(state, replace(volume, hold=command.hold))
@@ -137,6 +144,8 @@ def hold(state: ClusterState, command: c.HoldVolume) -> ClusterState:
 def resume(state: ClusterState, command: c.ResumeVolume) -> ClusterState:
     """Ends the hold of a volume."""
     volume = existing(state.volumes, command.name, "volume")
+    if volume.is_restoring:
+        _require_not_busy(volume)
     if command.expired not in (None, volume.hold):
         raise Rejection("Conflict", f"the hold of volume {command.name} was renewed")
     return _with_volume(state, replace(volume, hold=None))
@@ -190,9 +199,20 @@ def moving_message(volume: Volume) -> str:
     )
 
 
-def _require_not_moving(volume: Volume) -> None:
-    if volume.is_moving:
-        raise Rejection("FailedPrecondition", moving_message(volume))
+def busy_message(volume: Volume) -> str:
+    """Returns the message for a request that conflicts with a move or a restore, if one does."""
+    if volume.is_restoring:
+        name = volume.spec.name
+        return (
+            f"volume {name} is being restored: wait for that, or run warren volume restore "
+            f"{name} --cancel"
+        )
+    return moving_message(volume) if volume.is_moving else ""
+
+
+def _require_not_busy(volume: Volume) -> None:
+    if message := busy_message(volume):
+        raise Rejection("FailedPrecondition", message)
 
 
 def _node(state: ClusterState, name: str) -> Node:

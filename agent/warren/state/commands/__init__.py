@@ -14,6 +14,9 @@ from warren.state.commands.admission import PutAdmissionPolicy as PutAdmissionPo
 from warren.state.commands.admission import RemoveAdmissionPolicy as RemoveAdmissionPolicy
 from warren.state.commands.autoscaling import ScaleService as ScaleService
 from warren.state.commands.autoscaling import SetAutoscaleProblem as SetAutoscaleProblem
+from warren.state.commands.backups import BeginBackupRun as BeginBackupRun
+from warren.state.commands.backups import SetBackupRun as SetBackupRun
+from warren.state.commands.backups import TakeOver as TakeOver
 from warren.state.commands.catalogs import SetDialerCredential as SetDialerCredential
 from warren.state.commands.catalogs import SetPeeringCatalog as SetPeeringCatalog
 from warren.state.commands.catalogs import SetPeeringProblem as SetPeeringProblem
@@ -233,6 +236,9 @@ Command = (
     | BeginVolumeMove
     | SetVolumeMove
     | CancelVolumeMove
+    | BeginBackupRun
+    | SetBackupRun
+    | TakeOver
     | ForgetVolumeLeftover
     | LockSecretKeys
     | SetFileImport

@@ -8,7 +8,7 @@ from warren.model.jobs import Calendar, RunState
 from warren.state.commands.versioning import since
 
 
-@since(5, pushed=6)
+@since(5, pushed=6, node=7)
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StartRun:
     """Starts a run of a job. Proposed by the leader on schedule, and by the API.
@@ -32,6 +32,8 @@ class StartRun:
     """The architectures that `image` supports."""
     pushed: bool = False
     """True if `image` is a pushed image."""
+    node: str = ""
+    """The name of the only node on which the run's tasks may be placed, or empty for any."""
     now: datetime
 
 

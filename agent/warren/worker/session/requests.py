@@ -12,6 +12,7 @@ from typing import Any, Protocol
 
 from warren.api import convert, warren_pb2
 from warren.drivers.runtime.protocols import ExecOutput, ImageStore
+from warren.model.backups import BackupOrder
 from warren.model.errors import FailedPrecondition
 from warren.model.node_checks import NodeCheckOrder
 from warren.model.pushed_images import HoldOrder, ImageSource
@@ -29,6 +30,7 @@ from warren.worker.node_checks import NodeChecker
 from warren.worker.tasks.images import ImagePuller
 from warren.worker.tasks.pruner import Pruner
 from warren.worker.tasks.pushed_images import PushedImages
+from warren.worker.tasks.volume_backups import VolumeBackups
 from warren.worker.tasks.volume_transfers import VolumeTransfers
 from warren.worker.tasks.volumes import VolumeManager
 
@@ -61,6 +63,7 @@ class RequestContext:
     measure: Measure
     volumes: VolumeManager
     transfers: VolumeTransfers
+    backups: VolumeBackups
     pruner: Pruner | None
     images: ImagePuller
     image_store: ImageStore | None
@@ -99,6 +102,7 @@ class SessionRequests:
             "measure_volumes": ("volumes", self._measure_volumes),
             "delete_volume": ("volumes", self._delete_volume),
             "transfer": ("transfer", self._transfer_volume),
+            "backup": ("backup", self._back_up_volume),
             "images": ("images", self._serve_images),
             "examine_image": ("image_examined", self._inspect_image),
             "fetch_image": ("image_fetched", self._fetch_image),
@@ -200,6 +204,14 @@ class SessionRequests:
         order = convert.from_message(command.order, TransferOrder)
         status = await self._context.transfers.perform(volume, order)
         response.status.CopyFrom(convert.to_message(status))
+
+    async def _back_up_volume(
+        self, command: warren_pb2.BackupCommand, response: warren_pb2.BackupAnswer
+    ) -> None:
+        volume = convert.from_message(command.volume, Volume)
+        order = convert.from_message(command.order, BackupOrder)
+        report = await self._context.backups.perform(volume, order)
+        response.report.CopyFrom(convert.to_message(report))
 
     async def _serve_images(
         self, command: warren_pb2.ImagesCommand, response: warren_pb2.ImagesAnswer

@@ -165,7 +165,8 @@ class PushedImages:
 
     def _is_peer(self, address: str) -> bool:
         assert self._assignment is not None
-        return any(peer.address == address for peer in self._assignment.peers)
+        is_own = address == self._assignment.mesh.address  # A manager backs images up.
+        return is_own or any(peer.address == address for peer in self._assignment.peers)
 
     def _holders(self, source: ImageSource) -> dict[str, str]:
         """Returns the names of the other nodes that hold the image, by address."""

@@ -39,7 +39,7 @@ class VolumeInventory:
     """Compares the volumes of one node with its disk."""
 
     def __init__(self, local: object, records: Path) -> None:
-        self._root = local.directory if isinstance(local, DirectoryDriver) else None
+        self.root = local.directory if isinstance(local, DirectoryDriver) else None
         self._records = VolumeRecords(records)
 
     def presume(self, volumes: Iterable[Volume], tasks: Collection[Task], held: set[str]) -> None:
@@ -64,7 +64,7 @@ class VolumeInventory:
         was_found = volume.data in (DataState.PRESENT, DataState.MISSING)
         was_found = was_found or self._records.of(volume.directory) >= Evidence.FOUND
         is_visible = volume.spec.driver in _VISIBLE_DRIVERS and self.has_held_data(volume)
-        is_expected = volume.is_local and self._root is not None and (was_found or is_visible)
+        is_expected = volume.is_local and self.root is not None and (was_found or is_visible)
         return is_expected and not self._exists(volume)
 
     def record_use(self, volume: Volume) -> None:
@@ -81,10 +81,10 @@ class VolumeInventory:
 
     def list_directories(self) -> set[str]:
         """Returns the volumes on the disk, known or not. Blocks if the file system hangs."""
-        if self._root is None:
+        if self.root is None:
             return set()
-        programs = self._root / "drivers"
-        paths = (self._root, *(programs / each for each in _names_in(programs)))
+        programs = self.root / "drivers"
+        paths = (self.root, *(programs / each for each in _names_in(programs)))
         return {directory for path in paths for directory in _volumes_in(path)}
 
     def report(
@@ -113,16 +113,16 @@ class VolumeInventory:
 
     def _record(self, volume: Volume) -> None:
         evidence = Evidence.FOUND if self._exists(volume) else Evidence.USED
-        if self._root is not None and volume_records.mark(self._root / volume.directory):
+        if self.root is not None and volume_records.mark(self.root / volume.directory):
             evidence = Evidence.MARKED
         self._records.put(volume.directory, evidence)
 
     def _exists(self, volume: Volume) -> bool:
-        if self._root is None:
+        if self.root is None:
             return False
         if not volume.is_directory:
-            return volume.directory in _volumes_in(self._root / "drivers" / volume.spec.driver)
-        path = self._root / volume.directory
+            return volume.directory in _volumes_in(self.root / "drivers" / volume.spec.driver)
+        path = self.root / volume.directory
         with suppress(OSError):
             return (
                 not self._records.is_stand_in(path)

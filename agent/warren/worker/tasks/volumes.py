@@ -27,9 +27,11 @@ from warren.core.placement import volume_filters
 from warren.drivers.host import polling, threads
 from warren.drivers.host.protocols import Mount
 from warren.drivers.volumes import volume_files, volume_records
+from warren.drivers.volumes.moving import places
 from warren.drivers.volumes.protocols import MountDrivers, VolumeDriver
 from warren.files import write_atomic
 from warren.model import containers
+from warren.model.backups import TEST_VARIABLE, BackupAction
 from warren.model.errors import DriverError, FailedPrecondition, WarrenError
 from warren.model.services import TaskTemplate
 from warren.model.tasks import Task
@@ -181,19 +183,35 @@ class VolumeManager:
         owner = f"{container}{_OWNER_END}" if container else ""
         for place, mount in enumerate(_container_mounts(task.template, container)):
             name = f"{_SHARED}{mount.source}" if mount.source else f"{owner}{attempt}.{place}"
-            source = await self._source(task, mount, name, report)
+            restored = self._restored_copy(task, mount)
+            source = restored or await self._source(task, mount, name, report)
             found.append(
                 Mount(
                     source=source,
                     target=mount.target,
-                    read_only=mount.read_only,
-                    from_image=mount.from_image and self._is_directory(mount),
+                    read_only=mount.read_only and not restored,
+                    from_image=mount.from_image and self._is_directory(mount) and not restored,
                 )
             )
         if found:
             unmount = partial(self._unmount_earlier, task.id, container, attempt)
             await self._calls.run(task.id, "the unmount of earlier tmpfs mounts", unmount, report)
         return tuple(found)
+
+    def _restored_copy(self, task: Task, mount: MountSpec) -> Path | None:
+        """Returns the directory that the job of a restore test gets in place of the volume."""
+        directory = task.template.env.get(TEST_VARIABLE, "")
+        name, _, copy_id = directory.partition(".")
+        if not name or not mounts.provides(mount, name):
+            return None
+        volume, root = self._known.get(name), self._inventory.root
+        run = volume.backups.live_run if volume is not None and volume.backups else None
+        if not (root and run and (run.action, run.copy_id) == (BackupAction.TEST, copy_id)):
+            raise FailedPrecondition(f"no restore test of volume {name} is in progress")
+        path = places.incoming(root / directory)
+        if not path.is_dir():
+            raise FailedPrecondition(f"the restored copy of volume {name} is gone")
+        return volume_files.pin(path, mount.file) if mount.file else path
 
     async def source_of(self, task: Task, mount: MountSpec) -> Path:
         """Mounts a task's volume or host path, and returns its path on this node."""
@@ -394,7 +412,7 @@ class VolumeManager:
     async def mounted(self, volume: Volume) -> AsyncIterator[Path]:
         """Keeps the volume mounted for a copy, and yields its directory."""
         if volume.directory in self._frozen:
-            raise FailedPrecondition(f"volume {volume.spec.name} is being moved")
+            raise FailedPrecondition(f"volume {volume.spec.name} is being moved or restored")
         self._copies[volume.directory] += 1
         try:
             yield await self._mount(volume)

@@ -1,0 +1,1 @@
+"""Decides when and where backups, restore tests and restores run."""

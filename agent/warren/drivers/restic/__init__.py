@@ -1,0 +1,1 @@
+"""Runs restic. `repository` and `volumes` block, and the daemons use them through `process`."""
