@@ -65,7 +65,7 @@ class Config:
     """The parent of the local volumes. It is separate from other data, because only the removal of
     a volume may delete anything in it.
     """
-    restic: Path = Path("/opt/warren/restic/restic")
+    restic: Path = Path("/opt/warren/restic/bin/restic")
     """The program for scheduled backups. A host without it runs none."""
     state_backup_target: Path = Path("/etc/warren/state-backup.json")
     """The file with the target to which a manager backs up the cluster's state."""

@@ -41,6 +41,7 @@ from warren.pki import identity_certificates
 from warren.testing.builders import a_mesh_key
 from warren.worker.tasks.pushed_images import PushedImages
 
+from tests.harness.in_memory.backups import ScriptedBackups
 from tests.harness.in_memory.commands import ScriptedCommands
 from tests.harness.in_memory.images import ImageStores
 from tests.harness.in_memory.transfers import ScriptedTransfers
@@ -85,6 +86,7 @@ class Hosts:
     nodes report their key, and report every link as up.
     """
     transfers: ScriptedTransfers = field(default_factory=ScriptedTransfers)
+    backups: ScriptedBackups = field(default_factory=ScriptedBackups)
     image_stores: ImageStores = field(default_factory=ImageStores)
     rotate_keys: bool = True
     stop_tasks: bool = True
@@ -184,10 +186,10 @@ class SimulatedWorker:
                 self._accept_identities(message.identities)
             case "exec_stream":
                 self._begin_stream(message.exec_stream.stream)
-            case "transfer":
-                result = self._hosts.transfers.answer(self._node.id, message.transfer)
-                if result is not None:
-                    self._session.say(transfer=result)
+            case "transfer" | "backup":
+                script = self._hosts.transfers if kind == "transfer" else self._hosts.backups
+                if (result := script.answer(self._node.id, getattr(message, kind))) is not None:
+                    self._session.say(**{kind: result})
             case "hold":
                 group.create_task(self._hold(message.hold))
             case "fetch_image":

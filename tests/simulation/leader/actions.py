@@ -10,6 +10,7 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
+from warren.core.backups import requests as backups
 from warren.core.images import copies
 from warren.core.jobs import runs
 from warren.core.placement import rebalancing
@@ -27,9 +28,10 @@ from warren.model.services import ServiceSpec
 from warren.model.volumes import VolumeHold, VolumeSpec
 from warren.state import commands as c
 from warren.state import mounts
+from warren.testing.builders import a_secret
 
 from tests.simulation.leader.cluster import Cluster
-from tests.simulation.leader.manifests import RANKING, Manifest
+from tests.simulation.leader.manifests import BACKUP_TARGET, RANKING, Manifest
 from tests.simulation.leader.scenarios import Step
 from tests.simulation.leader.worker import Worker
 
@@ -67,6 +69,8 @@ class Actions:
         if spec.pushed and "@" not in spec.image:
             spec = replace(spec, image=self._push(spec.image))
         self._create_volumes(spec)
+        if spec.slot_backup is not None:
+            self._create_target()
         services.check(spec, cluster.state)
         cluster.accepted.append(spec)
         version = before.version if before is not None else 0
@@ -187,6 +191,15 @@ class Actions:
         cluster.request(c.HoldVolume(name=volume, hold=VolumeHold(since=cluster.now)))
         cluster.for_a_while(seconds, partial(cluster.apply, c.ResumeVolume(name=volume)))
 
+    def restore(self, name: str, slot: int, node: str = "") -> None:
+        """Restores the volume of a slot from a snapshot."""
+        cluster = self._cluster
+        self._create_target()
+        origin = backups.Origin(name=self._volume(name, slot), target=BACKUP_TARGET, node=node)
+        run = backups.reader(cluster.state, origin, cluster.now, cluster.new_id())
+        plan = backups.restore(cluster.state, origin, run)
+        cluster.request(c.BeginBackupRun(name=origin.name, run=plan.run))
+
     def release(self, name: str, slot: int = 1) -> None:
         """Releases the volume of a slot, as a user would who checks only that it is accepted."""
         cluster, volume = self._cluster, self._volume(name, slot)
@@ -258,6 +271,11 @@ class Actions:
         for mount in mounts.volume_mounts(slot_templates.for_slot(spec, slot)):
             return mount.source
         raise NotFound(f"{name} has no volume")
+
+    def _create_target(self) -> None:
+        state = self._cluster.state
+        target = a_secret(BACKUP_TARGET, backup_target=True)
+        self._cluster.state = replace(state, secrets={**state.secrets, BACKUP_TARGET: target})
 
     def _create_volumes(self, spec: ServiceSpec) -> None:
         cluster = self._cluster

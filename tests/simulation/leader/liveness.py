@@ -12,6 +12,7 @@ from warren.core.plans import drain_status
 from warren.core.rollouts import contexts, rollout
 from warren.core.views import object_views
 from warren.core.volume_moves import drains
+from warren.model.backups import BackupPhase
 from warren.model.nodes import NodeRole
 from warren.model.rollouts import FailureAction, RolloutState
 from warren.model.services import Service
@@ -81,6 +82,16 @@ def moves_and_runs_end(state: ClusterState) -> Iterator[str]:
     for name, volume in state.volumes.items():
         if volume.move is not None and volume.move.live and not volume.move.message:
             yield f"volume {name} {volume.move.summary}"
+        run = volume.backups.live_run if volume.backups is not None else None
+        if (
+            run is not None
+            and not run.message
+            and not run.deadline
+            and run.phase is not BackupPhase.QUEUED
+        ):
+            yield f"volume {name}: {run.summary}"
+        if volume.hold is not None:
+            yield f"volume {name} is still held"
     for name, job in state.services.items():
         live = [task for task in state.tasks_of(name) if not task.status.state.terminal]
         for run in job.live_runs:

@@ -1,7 +1,7 @@
 """Simulates the leader's other loops around their real decision functions.
 
 These are the loops in `manager/leader/` that run analyses, autoscale, pull and copy images, and
-move volumes. What they keep in memory is lost when the leader changes.
+move and back up volumes. What they keep in memory is lost when the leader changes.
 """
 
 from collections import defaultdict
@@ -12,6 +12,7 @@ from functools import partial
 
 from warren.core.autoscaling import autoscaler, loads
 from warren.core.autoscaling.autoscaler import Evaluation
+from warren.core.backups import runs as backup_runs
 from warren.core.images import copies
 from warren.core.plans import rollouts as plans
 from warren.core.rollouts import analyses, prepull
@@ -21,12 +22,14 @@ from warren.core.volume_moves import images as move_images
 from warren.core.volume_moves import phases
 from warren.model import containers
 from warren.model.autoscaling import QueryResult, ScalingStep
+from warren.model.backups import BackupPhase
 from warren.model.rollouts import AnalysisRecord
 from warren.model.services import Service, TaskTemplate
 from warren.model.usages import NodeUsage, TaskUsage, Usage
 from warren.model.volume_moves import MovePhase
+from warren.model.volumes import DataState
+from warren.state import backups, mounts
 from warren.state import commands as c
-from warren.state import mounts
 
 from tests.simulation.leader.cluster import Cluster
 
@@ -55,7 +58,14 @@ class LeaderLoops:
         self._serve()
         if cluster.leads:
             self._forget_after_election()
-            for loop in (self._analyze, self._pull, self._transfer, self._copy_images, self._scale):
+            for loop in (
+                self._analyze,
+                self._pull,
+                self._transfer,
+                self._back_up,
+                self._copy_images,
+                self._scale,
+            ):
                 loop()
 
     def _forget_after_election(self) -> None:
@@ -162,6 +172,35 @@ class LeaderLoops:
             cluster.say(f"the move of {names[0]} is {command.phase.value} {command.message}")
             cluster.counts[f"moves {command.phase.value}"] += 1
             cluster.apply(command)
+
+    def _back_up(self) -> None:
+        """Runs backups until the faults end. A copy takes a few seconds, and may fail."""
+        cluster, now = self._cluster, self._cluster.now
+        for name in backups.policies(cluster.state):
+            if (volume := cluster.state.volumes[name]).node_id and not volume.has_held_data:
+                place = {"name": name, "id": volume.id, "node_id": volume.node_id}
+                cluster.apply(c.SetVolumeData(**place, data=DataState.PRESENT))
+        for command in backup_runs.decide(cluster.state, now, cluster.new_id).commands:
+            if not (cluster.calm and isinstance(command, c.BeginBackupRun)):
+                cluster.apply(command)
+        for name, run in backup_runs.live(cluster.state).items():
+            is_working = run.phase in (BackupPhase.COPYING, BackupPhase.REPLACING)
+            worker = cluster.workers.get(run.node_id)
+            if not (is_working and worker and worker.session) or cluster.random.random() < 0.6:
+                continue
+            users = [task for task in mounts.live_tasks(cluster.state, name) if task.node_id]
+            if run.phase is BackupPhase.REPLACING and users:
+                cluster.fail("replacement", f"{users[0].id} has volume {name} while it is replaced")
+            step = backup_runs.copied(cluster.state, name, run, "", now)
+            if (
+                run.phase is BackupPhase.COPYING
+                and cluster.has_failures
+                and cluster.random.random() < 0.2
+            ):
+                step = backup_runs.ended(cluster.state, name, run, BackupPhase.FAILED, "", now=now)
+            if step is not None:
+                cluster.counts[f"{run.action.noun}s"] += 1
+                cluster.request(step)
 
     # ---- autoscaling
 

@@ -50,13 +50,17 @@ IRRELEVANT: Mapping[str, str] = {
         autoscale.memory_percent autoscale.requests_per_second autoscale.tolerance
         autoscale.scale_up_window job.time_zone
     """,
+    "only restic reads it, or the unit tests of backups vary it": """
+        slot_backup.keep slot_backup.time_zone slot_backup.copy_of slot_backup.restore_test.job
+    """,
 }
 """The paths of the fields that are not generated, by the reason."""
 
 FEATURES = (
     *("volumes", "stateful", "global", "autoscale", "depends_on", "hooks", "sidecars", "priority"),
-    *("host ports", "pushed", "placement", "affinity", "ranking", "gpus", "schedules"),
+    *("host ports", "pushed", "placement", "affinity", "ranking", "gpus", "schedules", "backups"),
 )
+BACKUP_TARGET = "offsite"
 _CHECK = {"exec": {"command": ["true"]}, "interval": "1s"}
 
 
@@ -226,8 +230,20 @@ class ManifestGenerator:
         manifest |= {"stateful": True, "slot_order": self._random.choice(["parallel", "ordered"])}
         if self._chance(0.8):
             manifest["mounts"] = [{"source": manifest["name"], "target": "/data", "per_slot": True}]
+            if self._uses("backups", 0.8):
+                manifest["slot_backup"] = self._backup()
         if self._chance(0.6):
             manifest["placement"] = {**manifest["placement"], "max_per_node": 1}
+
+    def _backup(self) -> Manifest:
+        pick = self._random.choice
+        return {
+            "target": BACKUP_TARGET,
+            "schedule": "* * * * *",
+            "deadline": pick(["10s", "2m"]),
+            "restore_test": {"schedule": pick(["* * * * *", "never"])},
+            **pick([{"live": True}, {"before": {"job": "migrate"}}]),
+        }
 
     def _make_autoscaled(self, manifest: Manifest) -> None:
         query = {"prometheus": {"url": QUERY_URL, "query": manifest["name"], "target": 1}}

@@ -157,6 +157,10 @@ class _StepGenerator:
             (3, self._disturb_update),
             (3 * has_volumes, lambda: named("move", slot=pick([1, 2]), node=self._node())),
             (1.5 * has_volumes, lambda: named("back_up", slot=pick([1, 2]), seconds=pick([3, 15]))),
+            (
+                3 * has_volumes * uses("backups"),
+                lambda: named("restore", slot=pick([1, 2]), node=pick(["", "", self._node()])),
+            ),
             (0.5 * has_volumes, lambda: named("release", slot=pick([1, 2]))),
             (2 * uses("ranking"), lambda: [self._rank()]),
             (2 * self._has_jobs, lambda: of_job("run", calls=pick([1, 2]))),

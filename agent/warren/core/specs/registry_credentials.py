@@ -8,6 +8,7 @@ from warren.core.specs import sidecar_specs
 from warren.model import containers, registries
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.services import ServiceSpec
+from warren.state import backups
 from warren.state.cluster import ClusterState
 
 
@@ -28,6 +29,8 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
         name = view.registry_secret
         if name and name not in state.secrets:
             raise FailedPrecondition(f"{path}.registry_secret: secret {name} not found")
+        if backups.is_target(state, name):
+            raise InvalidInput(f"{name} is a backup target", path=f"{path}.registry_secret")
 
 
 def changed_pulls(before: ServiceSpec | None, after: ServiceSpec) -> tuple[ServiceSpec, ...]:

@@ -36,6 +36,10 @@ _SSH_OPTIONS = (
 _MESSAGE_MAX = 500
 
 
+def _ignore(_percent: int, _error: str) -> None:
+    """Takes the place of a lambda, which `process.call` could not pickle."""
+
+
 class _Failure(DriverError):
     def __init__(self, message: str, code: int, output: Sequence[Any]) -> None:
         super().__init__(message)
@@ -52,7 +56,7 @@ class Repository:
         name: str = "",
         *,
         cache: Path | None = None,
-        progress: Progress = lambda *_: None,
+        progress: Progress = _ignore,
     ) -> None:
         self._program, self._target, self._cache, self._progress = program, target, cache, progress
         self.location = target.location(name)

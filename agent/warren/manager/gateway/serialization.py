@@ -11,6 +11,7 @@ from warren.api import convert
 from warren.manager.gateway import field_types
 from warren.model import kinds, manifest, units
 from warren.model.accesses import Access
+from warren.model.backups import BackupPlan, Snapshot
 from warren.model.certificates import CertificateView
 from warren.model.clusters import ClusterSpec
 from warren.model.custom_resources import (
@@ -43,6 +44,7 @@ from warren.model.views import (
 )
 from warren.model.volumes import Volume
 from warren.reports import (
+    backup_reports,
     change_reports,
     cluster_reports,
     credential_reports,
@@ -92,6 +94,7 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     **{kind.view: reports.of_kind(kind) for kind in kinds.KINDS},
     Access: credential_reports.access,
     AutolockView: credential_reports.autolock,
+    BackupPlan: backup_reports.plan,
     CertificateView: route_reports.certificate,
     ClusterSpec: manifest.to_dict,
     ClusterView: cluster_reports.cluster,
@@ -115,6 +118,7 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     ServiceHistory: rollout_reports.history,
     ServiceSpec: service_reports.spec,
     ServiceView: service,
+    Snapshot: backup_reports.snapshot,
     StoreMoved: cluster_reports.store_moved,
     StoreView: cluster_reports.store,
     UsageHistory: usage_history_reports.history,

@@ -112,6 +112,26 @@ async def test_a_move_of_a_volume_has_endpoints() -> None:
         assert drained.body["moving_volumes"] == ["data"]
 
 
+async def test_backups_have_endpoints() -> None:
+    async with a_site() as site:
+        target = {"name": "s3", "repository": "s3:s3.example/bucket", "password": "long enough"}
+        await site.ask("POST", "/declaration", {"backup_targets": [target]})
+        stored = await site.ask("PUT", "/volumes/data", {"backup": {"target": "s3", "live": True}})
+
+        paths = ("/volumes/data/backup", "/volumes/gone/restore", "/cluster/backup")
+        refused = [await site.ask("POST", path, {"dry_run": True}) for path in paths]
+        canceled = await site.ask("POST", "/volumes/data/backup/cancel")
+        taken = await site.ask("POST", "/cluster/take-over")
+
+        assert stored.body["after"]["backup"]["schedule"] == "@daily"
+        assert [refusal(each)[2] for each in refused] == [
+            "nothing has been written to volume data yet",
+            "volume gone not found",
+            "the state has no backup settings: set warren_state_backup and run site.yml",
+        ]
+        assert (canceled.body["run"], taken.body) == (None, {"changed": False})
+
+
 async def test_actions_and_declarations_have_endpoints() -> None:
     async with a_site() as site:
         declared = await site.ask(

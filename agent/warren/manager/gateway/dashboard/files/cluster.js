@@ -6,6 +6,7 @@ import {Link, Links} from "./links.js";
 import {Bar, ErrorNotice, State, Title} from "./parts.js";
 import {Facts, Section, Table} from "./lists.js";
 import {YamlSection} from "./manifest.js";
+import {Backups} from "./backups.js";
 import {MeshTest} from "./mesh.js";
 import {Notes, ReadSection, Reasons, changesOf, distance, quiet, useStaleIfLeaderless} from "./resource-parts.js";
 
@@ -31,6 +32,7 @@ export function Cluster() {
         columns=${LEASE_COLUMNS} keyOf=${each => each.name} empty="No playbook or controller holds a lease." />`} />
       <${ReadSection} title="CA and keys" read=${keys}
         show=${found => html`<${Facts} of=${keyFacts(data, found)} />`} />
+      <${Backups} of=${data.state_backups} runs=${data.state_backups?.runs || []} />
       <${Section} title="Networks"><${Facts} of=${data.networks.map(each => networkFact(data, each))} /><//>
       <${MeshTest} />
       <${YamlSection} title="Settings" of=${settingsOf(data)} />`}`;

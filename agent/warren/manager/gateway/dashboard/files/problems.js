@@ -74,6 +74,7 @@ function Row({problem: {severity, kind, name, message, since}}) {
 }
 
 function pageOf(kind, name) {
+  if (kind === "backup") return name ? urlOf("volume", name) : "/cluster";
   if (kind === "rollout") return `${urlOf("service", name)}/rollout`;
   return PAGES[kind] || urlOf(kind, name);
 }

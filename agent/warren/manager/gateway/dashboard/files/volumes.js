@@ -6,6 +6,7 @@ import {Time, size} from "./format.js";
 import {Link, Links} from "./links.js";
 import {Bar, State} from "./parts.js";
 import {DetailPage, Facts, ListPage, Section} from "./lists.js";
+import {Backups, lastTime} from "./backups.js";
 import {Manifest} from "./manifest.js";
 import {Notes, Reasons, changesOf, createWith, labelsFact, ownerFacts, quiet, usedBy} from "./resource-parts.js";
 
@@ -30,6 +31,7 @@ export function Volumes() {
     ["Node", nodeOf],
     ["Size", volume => sizeOf(sizes.get(volume.name), measured)],
     ["Driver", volume => volume.driver],
+    ["Backup", ({backups}) => backups ? lastTime(backups.backed_up_at) : quiet("none")],
     ["Used by", volume => usedBy(volume.services)],
   ];
   return html`<${ListPage} title="Volumes" path="/volumes" noun="volume" searchLabel="Name or node"
@@ -75,6 +77,7 @@ export function Volume({name}) {
       <${VolumeFacts} key=${`${volume.id} ${volume.node}`} volume=${volume} path=${path} />
       ${volume.move && html`<${Section} title=${isMoving(volume) ? "Move" : "Last move"}>
         <${Facts} of=${moveFacts(volume.move)} /><//>`}
+      <${Backups} of=${volume.backups} runs=${volume.backup_runs} name=${name} />
       <${Manifest} path=${path} kind="volumes" />`} />`;
 }
 

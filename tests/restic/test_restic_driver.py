@@ -1,0 +1,203 @@
+"""Tests the driver for restic, with the program that hosts get and restic's own server."""
+
+import os
+import shutil
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from warren.drivers.restic import process, volumes
+from warren.drivers.restic.repository import Repository
+from warren.model.backup_targets import BackupTarget
+from warren.model.errors import DriverError, WarrenError
+
+from tests.contract.support import self_signed
+from tests.harness import backup_storage
+from tests.harness.commands import run
+
+QUOTA = 4_000_000
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    """Yields a directory and a target, whose repository `base` has one snapshot of `base`."""
+    directory = tmp_path_factory.mktemp("restic")
+    backup_storage.restic(directory)
+    self_signed.write(directory, "127.0.0.1")
+    tls = ("--tls", f"--tls-cert={directory}/certificate.pem", f"--tls-key={directory}/key.pem")
+    with backup_storage.rest(directory, "--no-auth", f"--max-size={QUOTA}", *tls) as port:
+        target = BackupTarget(
+            repository=f"rest:https://127.0.0.1:{port}",
+            password=backup_storage.PASSWORD,
+            ca_certificate=(directory / "certificate.pem").read_text(),
+        )
+        (directory / "base").mkdir()
+        (directory / "base/file").write_bytes(os.urandom(50_000))
+        base = Repository(directory / "bin/restic", target, "base")
+        yield directory, target, base.store(directory / "base", "first", may_create=True)
+
+
+class Storage:
+    """A copy of the repository `base`."""
+
+    def __init__(self, server, name):
+        self._directory, self._target, self.snapshot = server
+        self._name, self.files = name, self._directory / "data" / name
+        shutil.copytree(self._directory / "data/base", self.files)
+
+    def open(self, **changes):
+        target = replace(self._target, **changes)
+        return Repository(self._directory / "bin/restic", target, self._name)
+
+    def listing(self):
+        return sorted(self.files.rglob("*"))
+
+
+@pytest.fixture
+def storage(server, tmp_path):
+    return Storage(server, tmp_path.name)
+
+
+@pytest.fixture
+def volume(tmp_path):
+    (tmp_path / "volume").mkdir()
+    (tmp_path / "volume/old").write_text("old")
+    return tmp_path / "volume"
+
+
+def names(directory):
+    return [each.name for each in directory.iterdir()]
+
+
+def failure(action, *arguments, **options):
+    with pytest.raises(WarrenError) as raised:
+        action(*arguments, **options)
+    assert "\n" not in str(raised.value)
+    return str(raised.value)
+
+
+async def test_a_process_stores_and_restores_the_directory_with_its_owner(storage, volume):
+    os.chown(volume, 999, 998)
+    volume.chmod(0o2750)
+    volumes.inside(volume, "r1", "part").mkdir()
+    part, new = volume.with_name("part"), volume.with_name("new")
+
+    (stored,) = await process.call(storage.open().store, volume, "own", exclude=volumes.WORK)
+    await process.call(volumes.fetch, storage.open(), stored, part, new)
+
+    found = new.stat()
+    assert (found.st_uid, found.st_gid, found.st_mode & 0o7777) == (999, 998, 0o2750)
+    assert (names(new), part.exists()) == (["old"], False)
+
+
+def test_retention_spares_other_series(storage, volume):
+    repository = storage.open()
+    _, second = (repository.store(volume, "own") for _ in range(2))
+
+    repository.expire("own", {"last": 1})
+
+    assert [each.id for each in repository.snapshots()] == [storage.snapshot.id, second.id]
+
+
+def test_a_wrong_password_changes_nothing(storage, volume):
+    before, repository = storage.listing(), storage.open(password="another-password")
+
+    message = failure(repository.store, volume, "own", may_create=True)
+
+    assert message == f"the password of repository {repository.location} is wrong"
+    assert storage.listing() == before
+
+
+def test_an_emptied_repository_is_not_created_again(storage, volume):
+    shutil.rmtree(storage.files)
+
+    assert "earlier backups were stored there" in failure(storage.open().store, volume, "own")
+    assert storage.listing() == []
+
+
+def test_an_unknown_ca_is_named(storage, monkeypatch):
+    monkeypatch.setattr("warren.drivers.restic.repository._OPEN_SECONDS", 0)
+
+    assert "unknown authority" in failure(storage.open(ca_certificate="").snapshots)
+
+
+def test_a_full_server_is_reported_while_restic_retries(server, storage, volume):
+    def give_up(_percent, error):
+        if error:
+            raise DriverError(error)
+
+    (volume / "big").write_bytes(os.urandom(QUOTA))
+    repository = Repository(
+        server[0] / "bin/restic", server[1], storage.files.name, progress=give_up
+    )
+
+    assert "Insufficient Storage" in failure(repository.store, volume, "own")
+    assert len(names(storage.files / "snapshots")) == 1
+
+
+def test_a_backup_that_lacks_a_file_is_deleted_again(server, storage, volume):
+    program = volume.with_name("restic")
+    drop = "setpriv --bounding-set=-dac_override,-dac_read_search"
+    program.write_text(f'#!/bin/sh\nexec {drop} {server[0]}/bin/restic "$@"\n')
+    program.chmod(0o755)
+    (volume / "old").chmod(0)
+
+    message = failure(Repository(program, server[1], storage.files.name).store, volume, "own")
+
+    assert "volume/old" in message
+    assert len(names(storage.files / "snapshots")) == 1
+
+
+def test_a_corrupt_pack_fails_the_restore_and_is_named(storage, tmp_path):
+    pack = max((storage.files / "data").glob("*/*"), key=lambda each: each.stat().st_size)
+    pack.write_bytes(bytes(1000) + pack.read_bytes()[1000:])
+    part, new = tmp_path / "part", tmp_path / "new"
+
+    message = failure(volumes.fetch, storage.open(), storage.snapshot, part, new)
+
+    assert pack.name[:8] in message
+    assert names(tmp_path) == []
+
+
+def test_the_lock_of_a_killed_run_does_not_block_retention(server, storage):
+    directory, target, _ = server
+    variables = (f"RESTIC_PASSWORD={target.password}", f"RESTIC_REPOSITORY={storage.files}")
+    killed = ("backup", "--no-cache", "--stdin-from-command", "--", "sh", "-c", "kill -9 $PPID")
+    run("sh", "-c", '"$@" || true', "sh", "env", *variables, directory / "bin/restic", *killed)
+    assert names(storage.files / "locks")
+
+    storage.open().expire("first", {"last": 1})
+
+    assert names(storage.files / "locks") == []
+
+
+@pytest.mark.parametrize("renames", range(6))
+def test_an_interrupted_replacement_is_completed(volume, monkeypatch, renames):
+    (volume / "both").write_text("old")
+    new = volumes.inside(volume, "r1", "new")
+    new.mkdir(mode=0o750)
+    for name in ("both", "new"):
+        (new / name).write_text("new")
+    rename, left = Path.rename, iter(range(renames))
+
+    def interrupted(path, target):
+        next(left)
+        return rename(path, target)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Path, "rename", interrupted)
+        patch.setattr(volumes, "discard", lambda _: next(iter(())))
+        with pytest.raises(StopIteration):
+            volumes.replace(volume, "r1")
+    volumes.replace(volume, "r1")
+
+    assert {each.name: each.read_text() for each in volume.iterdir()} == {
+        "both": "new",
+        "new": "new",
+    }
+    assert volume.stat().st_mode & 0o777 == 0o750
+
+
+def test_nothing_is_replaced_without_the_restored_data(volume):
+    assert failure(volumes.replace, volume, "r1") == "the restored data is gone from the volume"
+    assert names(volume) == ["old"]
