@@ -369,7 +369,7 @@ def test_a_restore_elsewhere_needs_a_lost_node_and_keeps_its_data():
     cluster.lose("w1")
     assert refusal(cluster.restore).startswith("node: is required to restore volume data")
 
-    cluster.restore(node="w2")
+    cluster.at(NOON + timedelta(hours=1)).restore(node="w2")
     cluster.copied()
 
     assert ([node for _, node in cluster.running()], cluster.state.volumes["data"].leftovers) == (
