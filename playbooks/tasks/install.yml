@@ -78,3 +78,9 @@
     name: warren.core.agent
     tasks_from: state_backup
   tags: [agent]
+
+- name: Set up the DNS providers
+  ansible.builtin.import_role:
+    name: warren.core.agent
+    tasks_from: dns_providers
+  tags: [agent]

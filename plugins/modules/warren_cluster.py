@@ -203,8 +203,23 @@ options:
       dns_hook:
         description:
           - Program on the managers that creates and removes DNS TXT records. Required for wildcard
-            certificates.
+            certificates and for O(acme.dns_zones).
+          - Warren's own is V(/opt/warren/venv/bin/warren-dns-hook), which
+            M(warren.core.warren_dns_providers) configures.
         type: str
+      dns_zones:
+        description:
+          Domains whose hosts are validated with DNS-01, so that the CA need not reach port 80.
+        type: list
+        elements: str
+        version_added: 0.4.0
+      wildcards:
+        description:
+          Wildcard certificates to order, such as V(*.apps.corp.example). The routes that they
+          cover are served with them, and order no certificate of their own.
+        type: list
+        elements: str
+        version_added: 0.4.0
       profile:
         description: Name of a certificate profile that the CA offers, such as V(shortlived).
         type: str
@@ -473,6 +488,8 @@ def main() -> None:
                     "ca": {"type": "str"},
                     "binding_secret": {"type": "str", "no_log": False},
                     "dns_hook": {"type": "str"},
+                    "dns_zones": {"type": "list", "elements": "str"},
+                    "wildcards": {"type": "list", "elements": "str"},
                     "profile": {"type": "str"},
                 },
             },

@@ -8465,12 +8465,18 @@ class AcmeSettings(_message.Message):
     BINDING_SECRET_FIELD_NUMBER: _builtins.int
     DNS_HOOK_FIELD_NUMBER: _builtins.int
     PROFILE_FIELD_NUMBER: _builtins.int
+    DNS_ZONES_FIELD_NUMBER: _builtins.int
+    WILDCARDS_FIELD_NUMBER: _builtins.int
     email: _builtins.str
     directory: _builtins.str
     ca: _builtins.str
     binding_secret: _builtins.str
     dns_hook: _builtins.str
     profile: _builtins.str
+    @_builtins.property
+    def dns_zones(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def wildcards(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -8480,10 +8486,12 @@ class AcmeSettings(_message.Message):
         binding_secret: _builtins.str = ...,
         dns_hook: _builtins.str = ...,
         profile: _builtins.str = ...,
+        dns_zones: _abc.Iterable[_builtins.str] | None = ...,
+        wildcards: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["binding_secret", b"binding_secret", "ca", b"ca", "directory", b"directory", "dns_hook", b"dns_hook", "email", b"email", "profile", b"profile"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["binding_secret", b"binding_secret", "ca", b"ca", "directory", b"directory", "dns_hook", b"dns_hook", "dns_zones", b"dns_zones", "email", b"email", "profile", b"profile", "wildcards", b"wildcards"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8673,12 +8681,14 @@ class CertificateView(_message.Message):
     FROM__FIELD_NUMBER: _builtins.int
     ISSUER_FIELD_NUMBER: _builtins.int
     EXPIRING_FIELD_NUMBER: _builtins.int
+    CHALLENGE_FIELD_NUMBER: _builtins.int
     secret: _builtins.str
     state: Global___CertificateState.ValueType
     reason: _builtins.str
     from_: _builtins.str
     issuer: _builtins.str
     expiring: _builtins.bool
+    challenge: _builtins.str
     @_builtins.property
     def hosts(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -8700,10 +8710,11 @@ class CertificateView(_message.Message):
         from_: _builtins.str = ...,
         issuer: _builtins.str = ...,
         expiring: _builtins.bool = ...,
+        challenge: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at", "_renews_at", b"_renews_at", "expires_at", b"expires_at", "renews_at", b"renews_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at", "_renews_at", b"_renews_at", "expires_at", b"expires_at", "expiring", b"expiring", "from_", b"from_", "hosts", b"hosts", "issuer", b"issuer", "reason", b"reason", "renews_at", b"renews_at", "routes", b"routes", "secret", b"secret", "state", b"state"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at", "_renews_at", b"_renews_at", "challenge", b"challenge", "expires_at", b"expires_at", "expiring", b"expiring", "from_", b"from_", "hosts", b"hosts", "issuer", b"issuer", "reason", b"reason", "renews_at", b"renews_at", "routes", b"routes", "secret", b"secret", "state", b"state"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expires_at: _TypeAlias = _typing.Literal["expires_at"]  # noqa: Y015
     _WhichOneofArgType__expires_at: _TypeAlias = _typing.Literal["_expires_at", b"_expires_at"]  # noqa: Y015

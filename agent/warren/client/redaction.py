@@ -51,6 +51,7 @@ alarms endpoints engine error etcd manager prefix quota_bytes store
 gpus groups withheld
 custom_volume_drivers local pending resizable traits
 features depends_on
+challenge dns_zones wildcards
 ca_peerings_left
 groups host_ipc host_network host_pid network_mode target_end
 sidecars once

@@ -10,13 +10,17 @@ from datetime import datetime
 from enum import Enum
 from typing import Annotated
 
-from warren.model.constraints import ABSOLUTE_PATH, DNS_LABEL, ONE_LINE, OrNothing, Pattern
+from warren.model.constraints import ABSOLUTE_PATH, DNS_LABEL, ONE_LINE, Domain, OrNothing, Pattern
 from warren.model.field_docs import FieldDoc
 from warren.model.records import dataclass
 from warren.model.secrets import SecretVersion
-from warren.model.web_addresses import ANY_HOST
+from warren.model.web_addresses import ANY_HOST, clean_host
 
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
+DNS_HOOK = "/opt/warren/venv/bin/warren-dns-hook"
+"""The DNS hook that comes with Warren."""
+DNS_HOOK_SETTINGS = "/etc/warren/acme-dns.json"
+"""The file on each manager from which that hook reads the zones and their credentials."""
 _NAMES_SHOWN = 3
 _EMAIL = Pattern(r"([^@\s]+@[^@\s]+)?", "an email address")
 _HTTPS = Pattern(r"(https://\S+)?", "a URL that starts with https://")
@@ -46,17 +50,34 @@ class AcmeSettings:
         ABSOLUTE_PATH,
         FieldDoc(
             "DNS-01 hook on the managers, run as `HOOK set|unset NAME VALUE`; required for "
-            "wildcards"
+            "wildcards and dns_zones"
         ),
     ] = ""
     profile: Annotated[
         str, ONE_LINE, FieldDoc("name of the ACME certificate profile to request")
     ] = ""
+    dns_zones: Annotated[
+        tuple[Annotated[str, Domain()], ...],
+        FieldDoc("domains whose hosts are validated with DNS-01 instead of HTTP-01"),
+    ] = ()
+    wildcards: Annotated[
+        tuple[Annotated[str, Domain(wildcard=True)], ...],
+        FieldDoc("wildcard certificates to order; the routes that they cover order none"),
+    ] = ()
+
+    def __post_init__(self) -> None:
+        """Normalizes the names, so that they compare equal to the hosts of routes."""
+        object.__setattr__(self, "dns_zones", tuple(map(clean_host, self.dns_zones)))
+        object.__setattr__(self, "wildcards", tuple(map(clean_host, self.wildcards)))
 
     @property
     def directory_url(self) -> str:
         """The effective directory URL."""
         return self.directory or LETS_ENCRYPT
+
+    def uses_dns(self, host: str) -> bool:
+        """Returns True if the host is validated with DNS-01, and False for HTTP-01."""
+        return host.startswith("*.") or any(is_in_zone(host, zone) for zone in self.dns_zones)
 
 
 class CertificateState(Enum):
@@ -155,6 +176,13 @@ class CertificateView:
     """The name of the CA that signed it. It is empty while the manager is locked."""
     expiring: bool = False
     """True if the certificate expires soon or has expired."""
+    challenge: str = ""
+    """`http-01` or `dns-01` for the next order, or empty if the cluster does not order it."""
+
+
+def is_in_zone(name: str, zone: str) -> bool:
+    """Returns True if the name is the zone's own, or is below it."""
+    return f".{name}".endswith(f".{zone}")
 
 
 def covers(names: Collection[str], host: str) -> bool:

@@ -298,6 +298,21 @@ class WebHost:
 
 
 @dataclass(frozen=True, slots=True)
+class Domain:
+    """Requires a domain name in any accepted spelling, or with `wildcard`, `*.` and such a name."""
+
+    wildcard: bool = False
+
+    def check(self, value: object) -> str | None:
+        assert isinstance(value, str)
+        name = web_addresses.clean_host(value)
+        prefix, example = ("*.", "*.apps.corp.example") if self.wildcard else ("", "corp.example")
+        if name.startswith(prefix) and DNS_NAME.check(name.removeprefix(prefix)) is None:
+            return web_addresses.refuse_host(value)
+        return f"{value!r} is not a {'wildcard' if self.wildcard else 'domain'}, such as {example}"
+
+
+@dataclass(frozen=True, slots=True)
 class WebPath:
     """Requires a URL path prefix."""
 
@@ -425,6 +440,7 @@ Constraint = (
     | Capability
     | Sysctl
     | WebHost
+    | Domain
     | WebPath
     | WebUrl
     | WebToken

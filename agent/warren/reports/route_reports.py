@@ -35,4 +35,5 @@ def certificate(view: CertificateView) -> dict[str, Any]:
         "from": view.from_,
         "issuer": view.issuer,
         "expiring": view.expiring,
+        "challenge": view.challenge,
     }

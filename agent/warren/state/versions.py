@@ -27,7 +27,7 @@ from typing import Any, NamedTuple
 from warren.model.accesses import Access, AccessRole
 from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec
 from warren.model.audit import AuditLine
-from warren.model.certificates import Certificate, CertificateOrder
+from warren.model.certificates import AcmeSettings, Certificate, CertificateOrder
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec
 from warren.model.conditions import NodeCondition
 from warren.model.custom_resources import (
@@ -235,6 +235,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (Certificate, "directory"): 6,
     (Certificate, "retry_after"): 6,
     (CertificateOrder, "directory"): 6,
+    **{(AcmeSettings, name): 7 for name in ("dns_zones", "wildcards")},
     (Rollout, "policy_overridden"): 6,
     (Provenance, "declared_keys"): 6,
     (ServiceSpec, "autoscale"): 6,

@@ -8,6 +8,12 @@
     name: agent
     validate: main
     steps:
+      - refusal: >-
+          warren_acme_dns: a bundle does not include dns-lexicon and dnspython: list their wheels in
+          warren_agent_packages (docs/networking/dns-01.md)
+        when: >-
+          {{ __agent_has_dns_providers and warren_bundle | length > 0
+             and __agent_extra_wheels | select('search', 'dnspython') | length == 0 }}
       - packages: "{{ ['conntrack', 'iproute2', 'nftables'] + ([] if warren_bundle else ['python3-venv']) }}"
       # The proxies of tasks need only the program.
       - packages: [haproxy]
@@ -67,6 +73,8 @@
             when: "{{ not __agent_is_manager }}"
           - absent: /etc/warren/state-backup.json
             when: "{{ not __agent_backs_up_state }}"
+          - absent: /etc/warren/acme-dns.json
+            when: "{{ not __agent_has_dns_providers }}"
           # The original value of each setting is saved for reset.yml. A container cannot load modules.
           - file: /etc/sysctl.d/60-warren.conf
             template: sysctl.conf.j2

@@ -18,5 +18,8 @@
   # This also runs if only the tag volume_drivers is selected.
   tags: "{{ ansible_run_tags | intersect(['volume_drivers']) }}"
 
+- name: Set up the DNS providers
+  ansible.builtin.import_tasks: dns_providers.yml
+
 - name: Run handlers to restart the daemons
   ansible.builtin.meta: flush_handlers

@@ -5,6 +5,7 @@ __agent_answers: >-
             warren_allow_sysctls=[], warren_allow_apparmor_profiles=[],
             warren_allow_host_network=false, warren_gateway_names=[], warren_node_proxies=true,
             warren_protect_node=true, warren_protected_networks=[], warren_allow_node_ports=[],
+            warren_acme_dns=[],
             warren_agent_packages=[], warren_agent_discard_packages=[], warren_volume_drivers={}) }}
 __agent_host: "{{ ansible_facts.warren_host }}"
 __agent_runtime: "{{ ansible_facts.warren_host.runtime }}"
@@ -90,11 +91,17 @@ __agent_extra_wheels_on_host: >-
 __agent_wheels: >-
   {{ dict(__agent_extra_wheels_on_host | zip(__agent_extra_wheels))
      | combine({__agent_wheel_on_host: __agent_wheel.path} if __agent_builds_wheel else {}) }}
+__agent_has_dns_providers: >-
+  {{ warren_acme_dns is defined and __agent_is_manager
+     and __agent_answers.warren_acme_dns | selectattr('provider', 'defined') | selectattr('provider') | length > 0 }}
 __agent_drivers: "{{ __agent_answers.warren_volume_drivers }}"
 __agent_drivers_dir: /etc/warren/volume-drivers
 __agent_stale_drivers: "{{ __agent_host.volume_drivers.managed | difference(__agent_drivers | list) | sort }}"
 __agent_shipped_drivers: [loop]
 __agent_shipped_drivers_dir: "{{ role_path | realpath | dirname | dirname }}/extensions/volume-drivers"
-# OpenTelemetry is installed only if tracing is configured. The bundle does not include it.
+# Optional libraries are installed only where they are configured. The bundle does not include them.
 __agent_extras: >-
-  {{ 'daemon,tracing' if __agent_answers.warren_agent_config.traces_endpoint | default('') else 'daemon' }}
+  {{ (['daemon']
+      + (['tracing'] if __agent_answers.warren_agent_config.traces_endpoint | default('') else [])
+      + (['dns'] if __agent_has_dns_providers else [])
+     ) | join(',') }}

@@ -53,8 +53,13 @@ warren_acme_directory: ""
 warren_acme_ca: ""
 # The Warren secret that contains "KEY_ID HMAC_KEY", for CAs that require external account binding.
 warren_acme_binding_secret: ""
-# The program on managers for DNS-01 challenges, run as `HOOK set|unset NAME VALUE`. Wildcard certificates
-# require it.
+# The zones whose hosts are validated with DNS-01, each with its provider and credentials. See
+# docs/networking/dns-01.md.
+warren_acme_dns: []
+# The wildcard certificates to order. The routes that they cover are served with them.
+warren_acme_wildcards: []
+# Your own program on managers for DNS-01 challenges, run as `HOOK set|unset NAME VALUE`. If empty, the
+# providers in warren_acme_dns are used.
 warren_acme_dns_hook: ""
 # The name of the ACME certificate profile to request.
 warren_acme_profile: ""

@@ -168,10 +168,18 @@ argument_specs:
           The Warren secret that contains "KEY_ID HMAC_KEY", for CAs that require external account binding.
         type: str
         default: ""
+      warren_acme_dns:
+        description: The zones whose hosts are validated with DNS-01, each with its provider and credentials.
+        type: raw
+        default: []
+      warren_acme_wildcards:
+        description: The wildcard certificates to order. The routes that they cover are served with them.
+        type: raw
+        default: []
       warren_acme_dns_hook:
         description: >-
-          The program on managers that sets and removes TXT records for DNS-01 challenges. Wildcard certificates
-          require it.
+          Your own program on managers that sets and removes TXT records for DNS-01 challenges. If empty, the
+          providers in C(warren_acme_dns) are used.
         type: str
         default: ""
       warren_acme_profile:

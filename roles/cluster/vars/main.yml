@@ -18,7 +18,7 @@ __cluster_node_border: >-
      else 'on' if __cluster_options.warren_node_border else 'off' }}
 __cluster_options: >-
   {{ lookup('warren.core.answers', warren_cluster_dns_forwarders=[], warren_node_labels={},
-            warren_trusted_proxies=[], warren_ingress_settings={},
+            warren_trusted_proxies=[], warren_ingress_settings={}, warren_acme_dns=[], warren_acme_wildcards=[],
             warren_cluster_extra_task_networks=[], warren_node_border=false, warren_agent_config={}) }}
 __cluster_units: >-
   {{ (['warren-manager.service'] if __cluster_is_manager else []) + ['warren-worker.service'] }}
@@ -70,13 +70,17 @@ __cluster_identities: >-
   {{ ansible_play_hosts | map('extract', hostvars, '__cluster_identity') | select('defined')
      | selectattr('host', 'defined') | map(attribute='host') }}
 
+__cluster_dns_providers: >-
+  {{ __cluster_options.warren_acme_dns | selectattr('provider', 'defined') | map(attribute='provider') | select }}
 # The ACME settings for route certificates.
 __cluster_acme:
   email: "{{ warren_acme_email }}"
   directory: "{{ warren_acme_directory }}"
   ca: "{{ warren_acme_ca }}"
   binding_secret: "{{ warren_acme_binding_secret }}"
-  dns_hook: "{{ warren_acme_dns_hook }}"
+  dns_hook: "{{ warren_acme_dns_hook or ('/opt/warren/venv/bin/warren-dns-hook' if __cluster_dns_providers else '') }}"
+  dns_zones: "{{ __cluster_options.warren_acme_dns | map(attribute='zone', default='') }}"
+  wildcards: "{{ __cluster_options.warren_acme_wildcards }}"
   profile: "{{ warren_acme_profile }}"
 __cluster_target_keys: [repository, password, env, ca_certificate, ssh_key, known_hosts]
 __cluster_state_items: "{{ warren_state_backup | dict2items }}"

@@ -96,7 +96,24 @@ def another(server: AcmeServer, directory: Path) -> Iterator[AcmeSettings]:
         )
 
 
-def _pebble(directory: Path, offset: int, *, binds: bool, edge_port: int) -> list[str]:
+@contextmanager
+def with_resolver(directory: Path, resolver: str) -> Iterator[AcmeSettings]:
+    """Runs a CA that validates every order through this resolver. No edge node responds to it."""
+    namespaces.require("pebble")
+    self_signed.write(directory, "127.0.0.1")
+    command = _pebble(directory, 2, binds=False, edge_port=HTTP + 1, dns=f"{resolver}:53")
+    with _process(["env", "PEBBLE_AUTHZREUSE=0", *command], directory):
+        _wait_listening(API + 2)
+        yield AcmeSettings(
+            email="ops@corp.example",
+            directory=f"https://127.0.0.1:{API + 2}/dir",
+            ca=(directory / "certificate.pem").read_text(),
+        )
+
+
+def _pebble(
+    directory: Path, offset: int, *, binds: bool, edge_port: int, dns: str = f"127.0.0.1:{DNS}"
+) -> list[str]:
     """Writes the configuration and returns the command. `offset` is added to its ports."""
     name, secret = BINDING.split()
     config = {
@@ -111,7 +128,7 @@ def _pebble(directory: Path, offset: int, *, binds: bool, edge_port: int) -> lis
     }
     path = directory / "pebble.json"
     path.write_text(json.dumps({"pebble": config}))
-    return ["pebble", "-config", str(path), "-dnsserver", f"127.0.0.1:{DNS}"]
+    return ["pebble", "-config", str(path), "-dnsserver", dns]
 
 
 @contextmanager

@@ -32,11 +32,14 @@ class EdgeTables:
     certificates: Mapping[str, Certificate] = field(default_factory=dict)
     imports: Mapping[str, Import] = field(default_factory=dict)
     peerings: Mapping[str, Peering] = field(default_factory=dict)
+    wildcards: tuple[str, ...] = ()
 
 
 def advance(before: EdgeTables, state: ClusterState) -> EdgeTables:
     """Returns the table for another state, which need not be a later one."""
+    wildcards = requirements.settings_of(state).wildcards
     secrets = {
+        *map(requirements.secret_for_host, {*before.wildcards} ^ {*wildcards}),
         *maps.changed_keys(before.secrets, state.secrets),
         *maps.changed_keys(before.certificates, state.certificates),
     }
@@ -60,6 +63,7 @@ def advance(before: EdgeTables, state: ClusterState) -> EdgeTables:
         certificates=state.certificates,
         imports=state.imports,
         peerings=state.peerings,
+        wildcards=wildcards,
     )
 
 
@@ -70,7 +74,7 @@ def _changes(
     changes: dict[str, EdgeRoute | None] = {}
     if secrets:
         for key, route in before.table.routes.items():
-            if requirements.secret_for_route(route.declared) in secrets:
+            if not secrets.isdisjoint(requirements.candidates(route.declared)):
                 changes[key] = replace(route, certificate=_certificate(state, route.declared))
     if state.peerings is not before.peerings:
         for key, route in before.table.routes.items():

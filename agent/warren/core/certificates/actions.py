@@ -20,7 +20,7 @@ def renew(
     `names` are hosts or secret names. If it is empty, all certificates that the cluster can order
     are selected. A certificate whose order is already in progress is returned unchanged.
     """
-    needed = requirements.required_secrets(requirements.routes_of(state).values())
+    needed = requirements.required_secrets(state, requirements.routes_of(state).values())
     if names:
         found = [_find_by_name(state, name, needed) for name in sorted(set(names))]
     else:

@@ -53,7 +53,7 @@ def plan(state: ClusterState, routes: RoutesById, now: datetime) -> CertificateP
     """Returns the commands and the due steps for all certificates."""
     if state.cluster is None:
         return CertificatePlan()
-    needed = requirements.required_secrets(routes.values())
+    needed = requirements.required_secrets(state, routes.values())
     shared = sharing.by_host(routes.values())
     commands: list[_Command] = [*_create_missing(state, needed, shared, now)]
     due: list[str] = []
@@ -108,7 +108,7 @@ def order_blocker(state: ClusterState, host: str) -> str:
     settings = state.cluster.spec.acme
     if why := missing_setting(settings, host):
         return why
-    if not host.startswith("*.") and not edge_nodes(state):
+    if not settings.uses_dns(host) and not edge_nodes(state):
         return "no certificate: there is no edge node that could answer the CA's challenge"
     return ""
 

@@ -1,9 +1,15 @@
-"""Determines which certificates the routes need, and which one each route is served with."""
+"""Determines which certificates the routes need, and which one each route is served with.
+
+A route *wants* the wildcard certificate that covers its host if `acme.wildcards` lists it, and
+otherwise its own. While the wanted one is missing or about to expire, the route is *served* with
+the other, and both are renewed. A change of `acme.wildcards` therefore fails no handshake.
+"""
 
 from collections.abc import Iterable, Mapping
+from functools import partial
 from zlib import crc32
 
-from warren.model.certificates import CertificateState
+from warren.model.certificates import AcmeSettings, Certificate, CertificateState
 from warren.model.routes import Route
 from warren.model.secrets import FileKey, FileKind
 from warren.state import routes
@@ -32,21 +38,57 @@ def secret_for_host(host: str) -> str:
 
 
 def secret_for_route(route: Route) -> str:
-    """Returns the name of the secret with the route's certificate, or "" if it needs none."""
+    """Returns the name of the secret for the route's own certificate, or "" if it needs none."""
     if not route.terminates_tls:
         return ""
     return route.tls_secret or secret_for_host(route.host)
 
 
-def required_secrets(all_routes: Iterable[Route]) -> Mapping[str, str]:
+def settings_of(state: ClusterState) -> AcmeSettings:
+    """Returns the cluster's ACME settings, or the defaults before it is created."""
+    return state.cluster.spec.acme if state.cluster is not None else AcmeSettings()
+
+
+def candidates(route: Route) -> Mapping[str, str]:
+    """Maps the secrets that can serve the route to their hosts: its own, then a wildcard's.
+
+    The host is "" for a user's secret. Peers share the certificate of the exact host.
+    """
+    own = secret_for_route(route)
+    if not own:
+        return {}
+    if route.tls_secret:
+        return {own: ""}
+    parent = route.host.partition(".")[2]
+    if route.tls_from or route.tls_export_to or not parent:
+        return {own: route.host}
+    return {own: route.host, secret_for_host(f"*.{parent}"): f"*.{parent}"}
+
+
+def wanted_secret(state: ClusterState, route: Route) -> str:
+    """Returns the name of the secret that should serve the route, or "" if it needs none."""
+    return next(iter(_by_preference(state, route)), "")
+
+
+def serving_secret(state: ClusterState, route: Route) -> str:
+    """Returns the name of the wanted secret, unless the other candidate is in a better state."""
+    return max(_by_preference(state, route), key=partial(_rank, state), default="")
+
+
+def secrets_in_use(state: ClusterState, route: Route) -> set[str]:
+    """Returns the names of the secrets that the route wants or is served with."""
+    return {wanted_secret(state, route), serving_secret(state, route)} - {""}
+
+
+def required_secrets(state: ClusterState, all_routes: Iterable[Route]) -> Mapping[str, str]:
     """Maps each required secret to the host to order a certificate for, or to "" if
     user-provided.
     """
-    found: dict[str, str] = {}
+    found = {secret_for_host(each): each for each in settings_of(state).wildcards}
     for route in all_routes:
-        secret = secret_for_route(route)
-        if secret:
-            found[secret] = found.get(secret) or ("" if route.tls_secret else route.host)
+        hosts = candidates(route)
+        for secret in secrets_in_use(state, route):
+            found[secret] = found.get(secret) or hosts[secret]
     return found
 
 
@@ -54,11 +96,8 @@ def served_version(state: ClusterState, route: Route) -> FileKey | None:
     """Returns the secret version that edge nodes serve the route with, or None if there is none
     yet.
     """
-    certificate = state.certificates.get(secret_for_route(route))
-    if certificate is None or certificate.facts is None:
-        return None
-    secret = state.secrets.get(certificate.secret)
-    if secret is None or all(each.number != certificate.number for each in secret.versions):
+    certificate = _stored(state, serving_secret(state, route))
+    if certificate is None:
         return None
     return FileKey(kind=FileKind.SECRET, name=certificate.secret, number=certificate.number)
 
@@ -78,3 +117,29 @@ def thumbprint(state: ClusterState) -> str:
         found, key=lambda each: (each.order is not None, each.since, each.secret), default=None
     )
     return newest.thumbprint if newest is not None else ""
+
+
+def _by_preference(state: ClusterState, route: Route) -> list[str]:
+    hosts, listed = candidates(route), settings_of(state).wildcards
+    return sorted(hosts, key=lambda secret: hosts[secret] not in listed)
+
+
+def _rank(state: ClusterState, secret: str) -> tuple[int, float]:
+    """Ranks a certificate that is being kept valid first, and the others by their expiry.
+
+    This needs no clock: the leader updates `warned` whenever it marks a certificate as needed.
+    """
+    certificate = _stored(state, secret)
+    if certificate is None or certificate.facts is None or not certificate.host:
+        return 0, 0
+    if certificate.warned or certificate.unneeded_since is not None:
+        return 1, certificate.facts.not_after.timestamp()
+    return 2, 0
+
+
+def _stored(state: ClusterState, name: str) -> Certificate | None:
+    """Returns the certificate if the secret has the version that the leader has validated."""
+    certificate, secret = state.certificates.get(name), state.secrets.get(name)
+    if certificate is None or certificate.facts is None or secret is None:
+        return None
+    return certificate if any(v.number == certificate.number for v in secret.versions) else None

@@ -1,7 +1,7 @@
 """Builds the status messages, API views and events for certificates."""
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from datetime import datetime
 
 from warren.core.certificates import orders, renewal, requirements
@@ -19,28 +19,53 @@ from warren.state.cluster import ClusterState
 
 def route_problem(state: ClusterState, route: Route, now: datetime) -> str:
     """Returns the route's certificate problem for `route ls`, or "" if there is none."""
-    name = requirements.secret_for_route(route)
+    name = requirements.wanted_secret(state, route)
     if not name or state.cluster is None:
         return ""
-    certificate = state.certificates.get(name)
-    facts = certificate.facts if certificate is not None else None
+    certificate, facts = state.certificates.get(name), served_facts(state, route)
     if route.tls_secret and route.tls_secret not in state.secrets:
         return f"secret {route.tls_secret} not found"
     reason = _reason(state, certificate) if certificate is not None else ""
     if certificate is None and not route.tls_secret and not route.tls_from:
-        reason = orders.order_blocker(state, route.host)
-    if facts is None or requirements.served_version(state, route) is None:
+        reason = orders.order_blocker(state, requirements.candidates(route)[name])
+    if facts is None:
         return reason or "no certificate yet"
     if route.tls_secret or route.tls_from or facts.not_after <= now:
         return _problem(facts, reason, now)
     return f"the certificate expires at {_format_time(facts.not_after)}: {reason}" if reason else ""
 
 
+def served_facts(state: ClusterState, route: Route) -> CertificateFacts | None:
+    """Returns the metadata of the certificate that the route is served with, if there is one."""
+    served = requirements.served_version(state, route)
+    return state.certificates[served.name].facts if served is not None else None
+
+
+def plan_lines(
+    state: ClusterState, before: Iterable[Route], after: Iterable[Route]
+) -> tuple[str, ...]:
+    """Says how new hosts get their certificates, unless that is by HTTP-01 or from elsewhere."""
+    known = {requirements.secret_for_route(route) for route in before}
+    settings, lines = requirements.settings_of(state), {}
+    for route in after:
+        secret = requirements.wanted_secret(state, route)
+        host = requirements.candidates(route).get(secret)
+        if not host or route.tls_from or requirements.secret_for_route(route) in known:
+            continue
+        if host != route.host:
+            lines[route.host] = f"{route.host} is covered by the certificate for {host}"
+        elif settings.uses_dns(host) and secret not in state.certificates:
+            blocker = orders.missing_setting(settings, host)
+            lines[host] = f"{host}: {blocker or 'its certificate will be ordered with DNS-01'}"
+    return tuple(lines.values())
+
+
 def views(state: ClusterState, routes: RoutesById, now: datetime) -> tuple[CertificateView, ...]:
     """Returns the views of all certificates, sorted by secret name."""
     users = defaultdict(list)
     for key, route in routes.items():
-        users[requirements.secret_for_route(route)].append(key)
+        for secret in requirements.secrets_in_use(state, route):
+            users[secret].append(key)
     return tuple(
         CertificateView(
             secret=name,
@@ -54,6 +79,7 @@ def views(state: ClusterState, routes: RoutesById, now: datetime) -> tuple[Certi
             routes=tuple(users[name]),
             from_=state.secrets[name].spec.from_ if name in state.secrets else "",
             expiring=each.facts is not None and renewal.warns_at(each.facts) <= now,
+            challenge=_challenge(state, each.host) if _is_ordered(each) else "",
         )
         for name, each in sorted(state.certificates.items())
     )
@@ -91,6 +117,10 @@ def incomplete_chain(issuer: str) -> str:
 def _is_ordered(certificate: Certificate) -> bool:
     """Returns False for a certificate that a user or a peered cluster provides."""
     return bool(certificate.host) and certificate.state is not CertificateState.OWN
+
+
+def _challenge(state: ClusterState, host: str) -> str:
+    return "dns-01" if requirements.settings_of(state).uses_dns(host) else "http-01"
 
 
 def _problem(facts: CertificateFacts | None, reason: str, now: datetime) -> str:

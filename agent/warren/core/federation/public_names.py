@@ -106,8 +106,9 @@ def _other_orderers(state: ClusterState, route: Route, service: str) -> list[str
     }
     catalogs = {name: state.peerings[name].catalog for name in names if name in state.peerings}
     found = [name for name, each in catalogs.items() if each and route.host in each.ordered_hosts]
-    # Wildcards are validated through DNS, where the clusters do not disturb each other.
-    if not found or route.host.startswith("*"):
+    # With DNS-01, a peer cannot disturb this cluster's orders.
+    ordered = requirements.candidates(route)[requirements.wanted_secret(state, route)]
+    if not found or requirements.settings_of(state).uses_dns(ordered):
         return []
     return [] if _public_names(state).shared.get(route.host, NOT_SHARED).from_ else sorted(found)
 

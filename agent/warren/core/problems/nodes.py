@@ -4,9 +4,12 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from warren.core.base import names
+from warren.core.certificates.requirements import settings_of
 from warren.core.plans import drain_status
 from warren.core.problems.problem import Kind, Problem, Subject
+from warren.model.certificates import DNS_HOOK
 from warren.model.conditions import ConditionState
+from warren.model.features import DNS_CREDENTIALS
 from warren.model.host_runtimes import AGE_MAX
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
 from warren.model.views import Departure
@@ -24,6 +27,7 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
         if node.status.state is NodeState.READY:
             yield from _health(state, subject, node)
             yield from _runtime(subject, node, now)
+            yield from _dns_credentials(state, subject, node)
         if node.spec.availability is Availability.DRAIN:
             yield subject.info(_drain_message(drain_status.remaining_tasks(state, node)))
 
@@ -59,6 +63,15 @@ def _runtime(subject: Subject, node: Node, now: datetime) -> Iterator[Problem]:
         age = f"is older than {AGE_MAX.days} days" if runtime.updated else "has an unknown age"
         remedy = "run upgrade.yml with warren_runtime_refresh=true"
         yield subject.warning(f"its portable runtime {age}; {remedy}")
+
+
+def _dns_credentials(state: ClusterState, subject: Subject, node: Node) -> Iterator[Problem]:
+    needs = NodeRole.MANAGER in node.spec.roles and settings_of(state).dns_hook == DNS_HOOK
+    if needs and DNS_CREDENTIALS not in node.description.features:
+        remedy = "run site.yml on it"
+        yield subject.warning(
+            f"lacks warren_acme_dns, so as the leader it could not renew certificates; {remedy}"
+        )
 
 
 def _drain_message(departures: tuple[Departure, ...]) -> str:

@@ -25,7 +25,7 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
             yield found
     for route in routes.views(state, now, {}):
         # A certificate is listed once, instead of for each route that uses it.
-        is_reported = requirements.secret_for_route(route.spec) in reported
+        is_reported = requirements.wanted_secret(state, route.spec) in reported
         known = certificate_views.route_problem(state, route.spec, now) if is_reported else ""
         subject = Subject(Kind.ROUTE, route.spec.name or route.id)
         for reason in route_reasons(state, route):

@@ -154,16 +154,14 @@ class _ViewBuilder:
     def view(self, id_: str, spec: NamedRoute, version: int) -> RouteView:
         """Returns the view of one route."""
         state = self._state
-        secret = requirements.secret_for_route(spec)
-        known = state.certificates.get(secret)
-        served = requirements.served_version(state, spec) is not None
+        facts = certificate_views.served_facts(state, spec)
         holder = state.routes[spec.name] if spec.name else state.services[spec.service]
         return RouteView(
             id=id_,
             spec=spec,
             version=version,
-            certificate=_certificate_state(state, spec) if secret else None,
-            expires_at=known.facts.not_after if known and known.facts and served else None,
+            certificate=_certificate_state(state, spec) if spec.terminates_tls else None,
+            expires_at=facts.not_after if facts is not None else None,
             problems=(*self._problems(spec), *self._reported(id_, spec)),
             pending=self._is_pending(id_, spec, version),
             owner=holder.provenance.owner if holder.provenance else "",
@@ -173,7 +171,7 @@ class _ViewBuilder:
     def _is_pending(self, id_: str, spec: NamedRoute, version: int) -> bool:
         if self._applied is None:
             return False
-        certificate = self._state.certificates.get(requirements.secret_for_route(spec))
+        certificate = self._state.certificates.get(requirements.serving_secret(self._state, spec))
         if spec.tls_secret and certificate is None:
             return True  # The leader has not read the secret yet.
         newest = max(version, certificate.version if certificate else 0)
@@ -212,7 +210,7 @@ class _ViewBuilder:
 
 
 def _certificate_state(state: ClusterState, spec: NamedRoute) -> CertificateState:
-    known = state.certificates.get(requirements.secret_for_route(spec))
+    known = state.certificates.get(requirements.wanted_secret(state, spec))
     if known is not None:
         return known.state
     return CertificateState.OWN if spec.tls_secret or spec.tls_from else CertificateState.WANTED

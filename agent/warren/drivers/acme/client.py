@@ -7,8 +7,9 @@ of memory, so this module is imported only when a certificate is needed.
 
 import asyncio
 import logging
+import sys
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Iterable
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime, timedelta
 from typing import Concatenate, ParamSpec, TypeVar
@@ -72,10 +73,10 @@ class Acme:
         The call can be repeated with the same key, including by another manager.
         """
         order, _ = await self._request(_Client.poll_order, url)
-        if order.status == messages.STATUS_PENDING:
-            async with self._solve_challenges(order):
-                return await self._finish(url, key)
-        return await self._finish(url, key)
+        if order.status != messages.STATUS_PENDING and not self._settings.dns_hook:
+            return await self._finish(url, key)
+        async with self._solve_challenges(order):
+            return await self._finish(url, key)
 
     async def renewal_window(self, identifier: str) -> RenewalWindow | None:
         """Returns the renewal window that the CA suggests, or None if it suggests none."""
@@ -83,19 +84,23 @@ class Acme:
 
     @asynccontextmanager
     async def _solve_challenges(self, order: messages.Order) -> AsyncIterator[None]:
-        """Responds to the order's challenges and keeps their DNS records until the block exits."""
+        """Responds to the order's challenges and keeps their DNS records until the block exits.
+
+        It also removes the records of challenges that an earlier leader has answered.
+        """
         records: list[tuple[str, str]] = []
+        leftovers: list[tuple[str, str]] = []
         pending: list[messages.ChallengeBody] = []
         for url in order.authorizations:
             found = await self._request(_Client.authorization, url)
+            answered = [each for each in found.challenges if each.status != messages.STATUS_PENDING]
+            leftovers += self._records(found, answered)
             if found.status == messages.STATUS_PENDING:
-                challenge = _select_challenge(found)
+                challenge = _select_challenge(found, self._settings)
                 # A CA may refuse a second response to a challenge that it is still validating.
                 if challenge.status == messages.STATUS_PENDING:
                     pending.append(challenge)
-                if isinstance(challenge.chall, challenges.DNS01):
-                    name = challenge.chall.validation_domain_name(found.identifier.value)
-                    records.append((name, challenge.chall.validation(self._key)))
+                records += self._records(found, [challenge])
         try:
             for record in records:
                 await self._run_hook("set", *record)
@@ -104,8 +109,20 @@ class Acme:
                 await self._request(_Client.answer_challenge, challenge, response)
             yield
         finally:
-            for record in records:
-                await self._remove_record(*record)
+            # After a cancellation, the next leader may already rely on the same records.
+            if not isinstance(sys.exception(), asyncio.CancelledError):
+                for record in dict.fromkeys(records + leftovers):
+                    await self._remove_record(*record)
+
+    def _records(
+        self, found: messages.Authorization, offered: Iterable[messages.ChallengeBody]
+    ) -> list[tuple[str, str]]:
+        """Returns the name and value of the TXT record of each DNS challenge."""
+        return [
+            (each.validation_domain_name(found.identifier.value), each.validation(self._key))
+            for each in (body.chall for body in offered)
+            if isinstance(each, challenges.DNS01)
+        ]
 
     async def _finish(self, url: str, key: Secret) -> str:
         deadline = time.monotonic() + ORDER_TIMEOUT.total_seconds()
@@ -145,10 +162,12 @@ class Acme:
             logger.warning("%s", error)
 
     async def _run_hook(self, verb: str, name: str, value: str) -> None:
-        hook = self._settings.dns_hook
-        code, _, stderr = await commands.run((hook, verb, name, value), timeout=HOOK_TIMEOUT)
+        command = (self._settings.dns_hook, verb, name, value)
+        code, _, stderr = await commands.run_with_stderr(command, timeout=HOOK_TIMEOUT)
         if code:
-            raise DriverError(f"{hook} {verb} {name}: exit code {code}: {stderr}")
+            # The last line of a traceback is the one that has the cause.
+            reason = stderr.strip().rpartition("\n")[2] or "no reason given"
+            raise DriverError(f"{command[0]} {verb} {name}: exit code {code}: {reason}")
 
     async def _request(
         self, operation: "Callable[Concatenate[_Client, P], T]", *args: P.args, **values: P.kwargs
@@ -284,9 +303,12 @@ class _NewOrder(messages.NewOrder):
     replaces: str | None = json_util.field("replaces", omitempty=True)
 
 
-def _select_challenge(found: messages.Authorization) -> messages.ChallengeBody:
-    """Selects HTTP-01, which edge nodes serve, or DNS-01, which wildcards require."""
-    kind = challenges.DNS01 if found.wildcard else challenges.HTTP01
+def _select_challenge(
+    found: messages.Authorization, settings: AcmeSettings
+) -> messages.ChallengeBody:
+    """Selects HTTP-01, which edge nodes serve, or DNS-01, which the hook serves."""
+    uses_dns = found.wildcard or settings.uses_dns(found.identifier.value)
+    kind = challenges.DNS01 if uses_dns else challenges.HTTP01
     for each in found.challenges:
         if isinstance(each.chall, kind):
             return each

@@ -180,6 +180,11 @@ def _check(before: ClusterSpec, after: ClusterSpec) -> None:
     if after.node_down_after < 2 * after.heartbeat_interval:
         message = "must be at least twice the heartbeat_interval"
         raise InvalidInput(message, path="cluster.node_down_after")
+    if (after.acme.dns_zones or after.acme.wildcards) and not after.acme.dns_hook:
+        message = (
+            "is required for dns_zones and wildcards; give a zone in warren_acme_dns a provider"
+        )
+        raise InvalidInput(message, path="cluster.acme.dns_hook")
     if after.mesh_mtu and not MESH_MTU_MIN <= after.mesh_mtu <= MESH_MTU_MAX:
         message = f"must be 0 or between {MESH_MTU_MIN} and {MESH_MTU_MAX}, not {after.mesh_mtu}"
         raise InvalidInput(message, path="cluster.mesh_mtu")

@@ -9,6 +9,7 @@ from typing import Any
 
 from warren.api import convert, warren_pb2
 from warren.core.base import redaction
+from warren.core.certificates import views as certificate_views
 from warren.core.declarations import handovers
 from warren.core.images import tags
 from warren.core.placement import rankings
@@ -280,6 +281,8 @@ class ServicesApi:
             warnings += tuple(route_settings.warnings(after or state, edit.after))
             plan += import_plans.service_lines(after or state, edit.before, edit.after)
             plan += ranking_plans.service_lines(state, edit.after, self._context.now())
+            known = edit.before.routes if edit.before is not None else ()
+            plan += certificate_views.plan_lines(state, known, edit.after.routes)
         if edit.needed and edit.after.routes and state.peerings:
             after = after or apply(state.fork(), applied.change)[0]
         warnings += route_views.service_warnings(after or state, edit.after)

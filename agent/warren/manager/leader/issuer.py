@@ -140,7 +140,10 @@ class CertificateIssuer:
     async def update_renewal_window(self, certificate: Certificate) -> None:
         """Queries and stores the certificate's renewal window, if the ACME server offers one."""
         state = self._context.store.state
-        self._last_queried[certificate.secret] = _settings(state), self._context.now()
+        self._last_queried[certificate.secret] = (
+            requirements.settings_of(state),
+            self._context.now(),
+        )
         if certificate.facts is None or self._context.keyring.is_locked(state.secret_keys):
             return
         if directories.is_stale(state, certificate.directory):
@@ -170,7 +173,7 @@ class CertificateIssuer:
 
     def _due_for_renewal_window(self) -> list[Certificate]:
         state, now = self._context.store.state, self._context.now()
-        acme, due = _settings(state), []
+        acme, due = requirements.settings_of(state), []
         for certificate in state.certificates.values() if acme.email else ():
             settings, at = self._last_queried.get(certificate.secret, (None, now))
             is_due = settings != acme or now - at >= RENEWAL_INFO_INTERVAL
@@ -266,7 +269,9 @@ class CertificateIssuer:
             return await self._place_order(state, certificate)
         except (DriverError, FailedPrecondition, InvalidInput) as error:
             logger.warning("could not obtain a certificate for %s: %s", certificate.host, error)
-            if _settings(self._context.store.state) != _settings(state):
+            if requirements.settings_of(self._context.store.state) != requirements.settings_of(
+                state
+            ):
                 return certificate  # It stays due, so the new settings are tried immediately.
             return orders.record_failure(certificate, error, self._context.now())
 
@@ -296,8 +301,9 @@ class CertificateIssuer:
     ) -> Certificate:
         key = Secret(self._decryptor.sealer(state).open(certificate.secret, order.key).decode())
         client = await self._acme_client(state)
-        # A renewal waits too, because it may be the first order of a new account key.
-        await self._wait_edges(certificate.version)
+        if not requirements.settings_of(state).uses_dns(certificate.host):
+            # A renewal waits too, because it may be the first order of a new account key.
+            await self._wait_edges(certificate.version)
         chain = await client.complete(order.url, key)
         value = f"{chain.rstrip()}\n{key}".encode()
         facts = pem.read(value)
@@ -321,7 +327,7 @@ class CertificateIssuer:
         """Returns an ACME client for the cluster's account, creating the account key on first
         use.
         """
-        settings = _settings(state)
+        settings = requirements.settings_of(state)
         async with self._client_lock:
             if ACCOUNT_SECRET not in self._context.store.state.secrets:
                 await self._store(ACCOUNT_SECRET, keys.new_key().encode(), {})
@@ -378,10 +384,6 @@ class CertificateIssuer:
             )
         )
         return version.number
-
-
-def _settings(state: ClusterState) -> AcmeSettings:
-    return state.cluster.spec.acme if state.cluster is not None else AcmeSettings()
 
 
 def _for_older_managers(certificate: Certificate) -> Certificate:

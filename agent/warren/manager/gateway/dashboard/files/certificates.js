@@ -45,7 +45,7 @@ function renewalOf(certificate) {
   if (certificate.from) return html`by the peer <${Link} kind="peering" name=${certificate.from} />`;
   if (certificate.state === "own") return "manual";
   const isPlanned = certificate.renews_at && !isPast(certificate.renews_at);
-  return html`ACME${isPlanned && html`, ${distance(certificate.renews_at)}`}`;
+  return html`ACME${certificate.challenge === "dns-01" && " (DNS-01)"}${isPlanned && html`, ${distance(certificate.renews_at)}`}`;
 }
 
 export const CertificateFacts = ({of: certificate}) => html`<${Facts} of=${[
