@@ -64,8 +64,8 @@ RETURN = r"""
 certificates:
   description:
     - The certificates that were renewed, or would be in check mode, each with C(secret), C(hosts),
-      C(state), C(expires_at), C(renews_at), C(reason), C(routes), C(issuer), C(expiring) and
-      C(from).
+      C(state), C(expires_at), C(renews_at), C(reason), C(routes), C(issuer), C(expiring),
+      C(challenge) and C(from).
   returned: success
   type: list
   elements: dict

@@ -185,7 +185,7 @@ async def test_certificates_say_what_is_wrong_and_who_renews_them(opened: Tab) -
     def variants(body: Any) -> None:
         (valid,) = (each for each in body["items"] if each["secret"] == "shop-tls")
         edits = (
-            {"state": "failed", "reason": HOSTILE, "issuer": HOSTILE},
+            {"state": "failed", "reason": HOSTILE, "issuer": HOSTILE, "challenge": "dns-01"},
             {"expiring": True, "from": "west"},
             {"expires_at": "2020-01-01T00:00:00Z"},
         )
@@ -197,7 +197,7 @@ async def test_certificates_say_what_is_wrong_and_who_renews_them(opened: Tab) -
     states = opened.page.locator("td[data-name=State]")
     await expect(states).to_have_text([f"renewal failed{HOSTILE}", "expires soon", "expired"])
     renewals = opened.page.locator("td[data-name=Renewal]")
-    await expect(renewals).to_have_text(["ACME", "by the peer west", "manual"])
+    await expect(renewals).to_have_text(["ACME (DNS-01)", "by the peer west", "manual"])
     await check_page(opened, "certificates-failing")
 
 

@@ -1,7 +1,6 @@
 """The cluster settings that test_every_playbook.py gives to site.yml and reads back.
 
-Each value differs from the default. Addresses are those of the fleet's bridge, and no route has
-TLS, so no certificate is ordered.
+Each value differs from the default. Addresses are those of the fleet's bridge, where no CA listens.
 """
 
 from datetime import UTC, datetime
@@ -54,12 +53,16 @@ CHANGED = {
     "warren_acme_ca": certificates.create_ca("acme", "acme", datetime.now(UTC)).certificate,
     "warren_acme_binding_secret": "acme-binding",
     "warren_acme_dns_hook": "/usr/bin/true",
+    "warren_acme_dns": [{"zone": "corp.example"}],
+    "warren_acme_wildcards": ["*.apps.corp.example"],
     "warren_acme_profile": "shortlived",
 }
 
 
 def as_variables(settings: dict[str, Any]) -> dict[str, Any]:
     """Names the settings of a cluster as the inventory does."""
+    acme = dict(settings["acme"])
+    zones = acme.pop("dns_zones")
     without_prefix = ("gateway_port", "trusted_proxies")
     return {
         f"warren_{name}" if name in without_prefix else f"warren_cluster_{name}": value
@@ -67,5 +70,6 @@ def as_variables(settings: dict[str, Any]) -> dict[str, Any]:
         if name not in ("acme", "ingress")
     } | {
         "warren_ingress_settings": settings["ingress"],
-        **{f"warren_acme_{name}": value for name, value in settings["acme"].items()},
+        **{f"warren_acme_{name}": value for name, value in acme.items()},
+        "warren_acme_dns": [{"zone": zone} for zone in zones],
     }

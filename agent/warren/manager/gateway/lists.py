@@ -31,7 +31,7 @@ T = TypeVar("T")
 
 LIMIT, LIMIT_MAX = 100, 1000
 PARAMETERS: Mapping[str, str] = {
-    "search": "text to search for in the name, image, message, node or host",
+    "search": "text to search for in the name, image, message, node, host or route",
     "selector": "label selector, such as `team=shop,tier`",
     "limit": f"maximum number of items to return (default {LIMIT}, at most {LIMIT_MAX})",
     "offset": "number of items to skip",
@@ -40,7 +40,7 @@ PARAMETERS: Mapping[str, str] = {
 `status.converged`.
 """
 _SEARCHED = ("name", "image", "message", "status.reason", "node", "service")
-_SEARCHED_IN_REPORTS = (*_SEARCHED, "host", "hosts", "secret", "key")
+_SEARCHED_IN_REPORTS = (*_SEARCHED, "host", "hosts", "secret", "key", "routes")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -50,7 +50,7 @@ def test_one_certificate_is_ordered_for_all_routes_of_a_host() -> None:
         Route(host="own.example", tls_secret="own"),
     ]
 
-    assert requirements.required_secrets(routes) == {
+    assert requirements.required_secrets(a_state(), routes) == {
         "certificate-shop-example": "shop.example",
         "own": "",
     }

@@ -14,7 +14,7 @@ from warren.core.views import object_views
 from warren.model import cluster_warnings
 from warren.model.admission import AdmissionPolicy, AdmissionPolicySpec
 from warren.model.autoscaling import AutoscalePolicy
-from warren.model.certificates import AcmeSettings, CertificateState
+from warren.model.certificates import DNS_HOOK, AcmeSettings, CertificateState
 from warren.model.custom_resources import (
     CustomResource,
     CustomResourceDefinition,
@@ -22,6 +22,7 @@ from warren.model.custom_resources import (
     CustomResourceSpec,
     CustomResourceStatus,
 )
+from warren.model.features import DNS_CREDENTIALS
 from warren.model.jobs import Calendar, RunState, SkippedRuns
 from warren.model.nodes import Availability, NodeRole, NodeState
 from warren.model.rollouts import Rollout, RolloutState, UpdatePolicy
@@ -113,6 +114,21 @@ def test_conditions_and_old_runtimes_count_only_on_ready_nodes() -> None:
         "warning node w1: its portable runtime is older than 60 days; run upgrade.yml with "
         "warren_runtime_refresh=true",
     ]
+
+
+def test_a_manager_without_the_settings_of_the_shipped_dns_hook_is_listed() -> None:
+    ready = a_node("m1", number=11, roles=(NodeRole.MANAGER,), features=(DNS_CREDENTIALS,))
+    nodes = [ready, MANAGERS[1], a_node()]
+
+    assert found(a_state(nodes=nodes, acme=AcmeSettings(dns_hook="/bin/own"))) == found(
+        a_state(nodes=nodes)
+    )
+    assert set(found(a_state(nodes=nodes, acme=AcmeSettings(dns_hook=DNS_HOOK)))) - set(
+        found(a_state(nodes=nodes))
+    ) == {
+        "warning node m2: lacks warren_acme_dns, so as the leader it could not renew "
+        "certificates; run site.yml on it"
+    }
 
 
 def test_unreachable_locked_and_lagging_managers_are_listed_once() -> None:

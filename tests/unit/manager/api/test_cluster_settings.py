@@ -4,6 +4,7 @@ cluster with services.
 A new field of `ClusterSpec` fails these tests until it is listed in `CHANGED` or `REFUSED`.
 """
 
+import re
 from collections.abc import Iterator
 from dataclasses import fields, is_dataclass
 from typing import Any
@@ -13,6 +14,7 @@ from warren.api import convert, warren_pb2
 from warren.manager.api.cluster import ClusterApi
 from warren.manager.authorization import ROOT
 from warren.model import manifest
+from warren.model.certificates import AcmeSettings
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import InvalidInput
 from warren.model.services import Port
@@ -40,6 +42,8 @@ CHANGED: dict[str, Any] = {
     "acme.ca": AUTHORITY.certificate,
     "acme.binding_secret": "binding",
     "acme.dns_hook": "/usr/local/bin/dns",
+    "acme.dns_zones": ["corp.example"],
+    "acme.wildcards": ["*.apps.corp.example"],
     "acme.profile": "shortlived",
     "trusted_proxies": ["192.0.2.0/24"],
     "ingress.proxy_protocol_from": ["2001:db8::/32"],
@@ -63,6 +67,8 @@ REFUSED: dict[str, tuple[Any, Any]] = {
 }
 """The current value and another one for each setting that is fixed at creation."""
 STATE = a_cluster_state(nodes=[M1], services=[a_service(ports=(Port(target=80, published=8080),))])
+NEED_HOOK = ("acme.dns_zones", "acme.wildcards")
+WITH_HOOK = a_cluster_state(nodes=[M1], acme=AcmeSettings(dns_hook="/bin/hook"))
 
 
 def test_every_setting_is_listed() -> None:
@@ -71,7 +77,7 @@ def test_every_setting_is_listed() -> None:
 
 @pytest.mark.parametrize("path", CHANGED)
 async def test_a_setting_changes_once_and_not_in_a_dry_run(path: str) -> None:
-    async with a_kit(STATE) as kit:
+    async with a_kit(WITH_HOOK if path in NEED_HOOK else STATE) as kit:
         dry = await _apply(kit, path, CHANGED[path], dry_run=True)
         after_dry_run = list(kit.log.entries)
         first = await _apply(kit, path, CHANGED[path])
@@ -103,6 +109,26 @@ async def test_a_fixed_setting_is_rejected_with_its_value(path: str, *, dry_run:
         )
 
 
+@pytest.mark.parametrize(
+    ("acme", "error"),
+    [
+        ({"dns_zones": ["corp.example"]}, "dns_hook: is required for dns_zones and wildcards"),
+        ({"wildcards": ["*.corp.example"]}, "dns_hook: is required for dns_zones and wildcards"),
+        ({"dns_zones": ["*.corp.example"]}, "is not a domain, such as corp.example"),
+        ({"dns_zones": ["a.example, b.example"]}, "is not a domain, such as corp.example"),
+        ({"wildcards": ["corp.example"]}, "is not a wildcard, such as *.apps.corp.example"),
+        ({"wildcards": ["*.*.example"]}, "is not a wildcard, such as *.apps.corp.example"),
+        ({"wildcards": ["*"]}, "is not a wildcard, such as *.apps.corp.example"),
+    ],
+)
+async def test_unusable_dns_settings_are_rejected(acme: dict[str, Any], error: str) -> None:
+    async with a_kit(STATE) as kit:
+        with pytest.raises(InvalidInput, match=re.escape(error)):
+            await _apply(kit, "acme", acme)
+
+        assert kit.log.entries == []
+
+
 def nested(path: str, value: Any) -> dict[str, Any]:
     """Returns a settings mapping that contains only `path`."""
     key, _, rest = path.partition(".")
@@ -121,7 +147,10 @@ def _paths(spec: Any) -> Iterator[str]:
 async def _apply(
     kit: Kit, path: str, value: Any, *, dry_run: bool = False
 ) -> warren_pb2.ApplyClusterResponse:
-    spec, given = manifest.parse_cluster(nested(path, value))
+    settings = nested(path, value)
+    if path in NEED_HOOK:
+        settings["acme"]["dns_hook"] = "/bin/hook"
+    spec, given = manifest.parse_cluster(settings)
     request = warren_pb2.ApplyClusterRequest(
         spec=convert.to_message(spec), fields=given, dry_run=dry_run
     )

@@ -17,6 +17,8 @@ async def test_a_certificate_is_listed_with_its_issuer_and_without_its_key() -> 
             await store.changes.wait_newer(store.changes.count)
 
         (found,) = (await site.ask("GET", f"/certificates?search={HOST}")).body["items"]
+        by_route = (await site.ask("GET", "/certificates?search=routes.shop")).body["items"]
 
     assert (found["issuer"], found["from"], found["expiring"]) == ("CN=Shop-CA", "", False)
+    assert (found["challenge"], by_route) == ("", [found])
     assert "BEGIN" not in str(found)

@@ -266,7 +266,7 @@ def _uses_tls(candidate: Candidate, ingress: Ingress, *, serves_http: bool) -> b
             )
         router.notes.append(f"serves {host} over plain HTTP: no certificate can be ordered for it")
         return False
-    missing = "" if ingress.has_dns_hook or not host.startswith("*") else "warren_acme_dns_hook"
+    missing = "" if ingress.has_dns_hook or not host.startswith("*") else "warren_acme_dns"
     missing = missing if ingress.has_acme else "warren_acme_email"
     if missing and serves_http:
         router.notes.append(f"serves {host} only over plain HTTP until you set {missing}")

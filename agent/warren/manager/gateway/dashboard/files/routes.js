@@ -110,7 +110,7 @@ const policiesOf = route => [
 ];
 
 function RouteCertificate({route}) {
-  const params = {stale: true, limit: 1000, search: route.tls_secret || route.host};
+  const params = {stale: true, limit: 1000, search: route.id};
   const read = useRead(`/certificates${query(params)}`, CONCERNS, STATUS_INTERVAL);
   return html`<${ReadSection} title="Certificate" read=${read} show=${({items}) => {
     const certificate = items.find(each => each.routes.includes(route.id));
