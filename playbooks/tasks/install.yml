@@ -83,4 +83,4 @@
   ansible.builtin.import_role:
     name: warren.core.agent
     tasks_from: dns_providers
-  tags: [agent]
+  tags: [agent, dns_providers]

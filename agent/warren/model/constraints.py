@@ -307,8 +307,10 @@ class Domain:
         assert isinstance(value, str)
         name = web_addresses.clean_host(value)
         prefix, example = ("*.", "*.apps.corp.example") if self.wildcard else ("", "corp.example")
+        # A zone for challenges often has a label such as `_acme-challenge`.
+        name = name if self.wildcard else name.replace("_", "x")
         if name.startswith(prefix) and DNS_NAME.check(name.removeprefix(prefix)) is None:
-            return web_addresses.refuse_host(value)
+            return web_addresses.refuse_host(name)
         return f"{value!r} is not a {'wildcard' if self.wildcard else 'domain'}, such as {example}"
 
 

@@ -29,6 +29,7 @@ RESOLVER, INTERNAL_RESOLVER, BIND, SECONDARY, POWERDNS, DOWN = (
 )
 TSIG_SECRET = "c2VjcmV0LW9mLXRoZS10ZXN0cy1mb3ItcmZjLTIxMzY="
 TOKEN = "token/of+the-tests"
+DELEGATED_CHALLENGE = "_acme-challenge.db.corp.example"
 _SCHEMA = Path("/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql")
 _CORP = f"""
 wiki A 192.0.2.1
@@ -48,7 +49,7 @@ _BIND_ZONES = {
     "slow.example": f"@ NS ns2\nns2 A {SECONDARY}\n@ NS ns3\nns3 A {DOWN}\n",
     "split.example": "",
 }
-_POWERDNS_ZONES = ("api.example", "lab.corp.example", "split.example")
+_POWERDNS_ZONES = ("api.example", "lab.corp.example", "split.example", DELEGATED_CHALLENGE)
 
 
 def rfc2136(zone: str, **options: Any) -> dict[str, Any]:

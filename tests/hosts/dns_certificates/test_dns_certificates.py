@@ -207,8 +207,14 @@ def test_a_leader_without_the_settings_says_so_until_site_yml_has_run(site: Site
     site.wait_served(host, host)
 
 
-def test_the_credentials_are_removed_with_the_variable(site: Site) -> None:
+def test_a_running_cluster_gives_up_its_providers_and_gets_them_back(site: Site) -> None:
     site.cluster.play("site.yml", warren_acme_dns=[])
 
     assert not site.settings_file.exists()
     site.wait_served(HOSTS[0], HOSTS[0])
+
+    site.cluster.play("site.yml", "--check")
+    assert not site.settings_file.exists()
+    site.cluster.play("site.yml")
+    site.add_route("again.api.example")
+    site.wait_served("again.api.example", "again.api.example")

@@ -17,6 +17,7 @@ from warren.manager.leader.issuer import CONCURRENT_ORDERS
 from tests.contract.support import dns_servers
 from tests.contract.support.dns_servers import (
     BIND,
+    DELEGATED_CHALLENGE,
     DOWN,
     INTERNAL_RESOLVER,
     POWERDNS,
@@ -86,6 +87,7 @@ def test_a_name_holds_two_values_that_are_removed_one_by_one(
             POWERDNS,
             "_acme-challenge.a.lab.corp.example",
         ),
+        ("db", [powerdns(DELEGATED_CHALLENGE)], POWERDNS, DELEGATED_CHALLENGE),
         ("apps", [CORP], BIND, "_acme-challenge.apps.corp.example"),
         (
             "wiki",
@@ -94,7 +96,7 @@ def test_a_name_holds_two_values_that_are_removed_one_by_one(
             "_acme-challenge.wiki.corp.example",
         ),
     ],
-    ids=["cname", "delegation", "wildcard cname", "domain within a zone"],
+    ids=["cname", "delegation", "delegated challenge", "wildcard cname", "domain within a zone"],
 )
 def test_the_record_goes_where_the_ca_looks(
     hook: Hook, host: str, zones: Any, server: str, record: str
