@@ -40,6 +40,7 @@ POLLING_MODULES = (
     "plain_mesh",
     "health_checks",
     "check_program",
+    "name_servers",
     "node_checks",
     "proxy_loop",
     "polling",

@@ -82,6 +82,8 @@ warren_agent_config: {}
 warren_cluster_unlock_key: ""
 # The name of the cluster and of its context on the control node.
 warren_cluster_name: warren
+# The zones that use DNS-01, whose credentials a manager stores. See the cluster role.
+warren_acme_dns: []
 # Whether this host runs the DNS server for service discovery. See the dns role.
 warren_dns: true
 

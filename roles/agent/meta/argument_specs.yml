@@ -187,6 +187,10 @@ argument_specs:
         description: The name of the cluster and of its context on the control node.
         type: str
         default: warren
+      warren_acme_dns:
+        description: The zones whose hosts are validated with DNS-01, each with its provider and credentials.
+        type: raw
+        default: []
       warren_dns:
         description: Whether this host runs the DNS server for service discovery. See the dns role.
         type: raw

@@ -92,7 +92,7 @@ __agent_wheels: >-
   {{ dict(__agent_extra_wheels_on_host | zip(__agent_extra_wheels))
      | combine({__agent_wheel_on_host: __agent_wheel.path} if __agent_builds_wheel else {}) }}
 __agent_has_dns_providers: >-
-  {{ warren_acme_dns is defined and __agent_is_manager
+  {{ __agent_is_manager
      and __agent_answers.warren_acme_dns | selectattr('provider', 'defined') | selectattr('provider') | length > 0 }}
 __agent_drivers: "{{ __agent_answers.warren_volume_drivers }}"
 __agent_drivers_dir: /etc/warren/volume-drivers

@@ -36,7 +36,7 @@ WILDCARD = "*.web.api.example"
 INSTALLATIONS = {
     # The hosts of a profile have a package mirror.
     "system": {"profile": "firewall", "variables": {"warren_bundle": ""}},
-    "portable bundle": {"variables": {"warren_runtime": "portable"}},
+    "portable bundle": {"release": "foreign", "variables": {"warren_runtime": "portable"}},
 }
 
 

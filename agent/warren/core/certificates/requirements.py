@@ -67,17 +67,20 @@ def candidates(route: Route) -> Mapping[str, str]:
 
 def wanted_secret(state: ClusterState, route: Route) -> str:
     """Returns the name of the secret that should serve the route, or "" if it needs none."""
-    return next(iter(_by_preference(state, route)), "")
+    return next(iter(_choices(state, route)), "")
 
 
 def serving_secret(state: ClusterState, route: Route) -> str:
     """Returns the name of the wanted secret, unless the other candidate is in a better state."""
-    return max(_by_preference(state, route), key=partial(_rank, state), default="")
+    return _best(state, _choices(state, route))
 
 
-def secrets_in_use(state: ClusterState, route: Route) -> set[str]:
-    """Returns the names of the secrets that the route wants or is served with."""
-    return {wanted_secret(state, route), serving_secret(state, route)} - {""}
+def secrets_in_use(state: ClusterState, route: Route) -> Mapping[str, str]:
+    """Maps the secrets that the route wants or is served with to their hosts."""
+    choices = _choices(state, route)
+    if len(choices) < 2:
+        return choices
+    return {secret: choices[secret] for secret in (next(iter(choices)), _best(state, choices))}
 
 
 def required_secrets(state: ClusterState, all_routes: Iterable[Route]) -> Mapping[str, str]:
@@ -86,9 +89,8 @@ def required_secrets(state: ClusterState, all_routes: Iterable[Route]) -> Mappin
     """
     found = {secret_for_host(each): each for each in settings_of(state).wildcards}
     for route in all_routes:
-        hosts = candidates(route)
-        for secret in secrets_in_use(state, route):
-            found[secret] = found.get(secret) or hosts[secret]
+        for secret, host in secrets_in_use(state, route).items():
+            found[secret] = found.get(secret) or host
     return found
 
 
@@ -119,9 +121,21 @@ def thumbprint(state: ClusterState) -> str:
     return newest.thumbprint if newest is not None else ""
 
 
-def _by_preference(state: ClusterState, route: Route) -> list[str]:
-    hosts, listed = candidates(route), settings_of(state).wildcards
-    return sorted(hosts, key=lambda secret: hosts[secret] not in listed)
+def _choices(state: ClusterState, route: Route) -> Mapping[str, str]:
+    """Returns the candidates with the wanted one first, without a wildcard that nobody orders."""
+    found = dict(candidates(route))
+    if len(found) < 2:
+        return found
+    secret, host = found.popitem()
+    if host in settings_of(state).wildcards:
+        return {secret: host} | found
+    return found | {secret: host} if secret in state.certificates else found
+
+
+def _best(state: ClusterState, choices: Mapping[str, str]) -> str:
+    if len(choices) < 2:
+        return next(iter(choices), "")
+    return max(choices, key=partial(_rank, state))
 
 
 def _rank(state: ClusterState, secret: str) -> tuple[int, float]:

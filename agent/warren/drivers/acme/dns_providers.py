@@ -104,8 +104,9 @@ def _call_lexicon(zone: DnsZone, action: Action, name: str, value: str) -> None:
     dns.resolver.default_resolver = name_servers.resolver_for(zone)
     settings = {"provider_name": zone.provider, "domain": zone.zone, "resolve_zone_name": True}
     settings |= {"ttl": int(zone.options.get("ttl", _TTL)), zone.provider: zone.options}
+    config = ConfigResolver()  # type: ignore[no-untyped-call]
     try:
-        client = Client(ConfigResolver().with_dict(settings))
+        client = Client(config.with_dict(settings))
     except ProviderNotAvailableError as error:
         if "extra dependencies" not in str(error):
             raise InvalidInput("is neither rfc2136 nor a provider of dns-lexicon") from None
@@ -115,7 +116,7 @@ def _call_lexicon(zone: DnsZone, action: Action, name: str, value: str) -> None:
     client.provider_class.configure_parser(parser)
     defaults = {each.dest: each.default for each in parser._actions}
     _check_options(zone, (*defaults, "ttl"))
-    client.config.with_dict({zone.provider: defaults})
+    config.with_dict({zone.provider: defaults})
     with client as records:
         if action == "set" and records.create_record("TXT", f"{name}.", value) is False:
             raise DriverError(f"did not create {name}")
