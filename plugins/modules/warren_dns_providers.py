@@ -80,7 +80,7 @@ def main() -> None:
     if HOOK.exists():
         verb = "test" if is_new and not module.check_mode else "check"
         command = [str(HOOK), "--settings", str(SETTINGS), verb, "--stdin"]
-        code, _, stderr = module.run_command(command, data=content)
+        code, _stdout, stderr = module.run_command(command, data=content)
         problem = stderr.strip().rpartition("\n")[2]
     if code == NO_LIBRARIES and module.check_mode:
         module.warn("the DNS providers cannot be checked until the hook's libraries are installed")

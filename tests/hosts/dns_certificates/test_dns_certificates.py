@@ -35,7 +35,7 @@ HOSTS = ("wiki.corp.example", "a.web.api.example")
 WILDCARD = "*.web.api.example"
 INSTALLATIONS = {
     # The hosts of a profile have a package mirror.
-    "system": {"profile": "firewall", "variables": {"warren_bundle": ""}},
+    "system": {"profile": "firewall", "workers": ("w1",), "variables": {"warren_bundle": ""}},
     "portable bundle": {"release": "foreign", "variables": {"warren_runtime": "portable"}},
 }
 
@@ -131,6 +131,9 @@ def test_private_hosts_get_certificates_through_both_providers(site: Site) -> No
     assert {host: each["challenge"] for host, each in site.certificates().items()} == dict.fromkeys(
         HOSTS, "dns-01"
     )
+    for worker in site.cluster.workers:
+        find = "find /etc/warren /opt/warren -name acme-dns.json -o -name lexicon"
+        assert site.cluster.ssh(worker, find) == ""
     assert site.settings_file.stat().st_mode & 0o777 == 0o600
     assert_no_credential(
         site.cluster.ssh("m1", "journalctl --no-pager; cat /proc/[0-9]*/cmdline || true")
@@ -140,7 +143,7 @@ def test_private_hosts_get_certificates_through_both_providers(site: Site) -> No
 def test_a_second_run_changes_nothing(site: Site) -> None:
     output = site.cluster.play("site.yml")
 
-    assert re.findall(r"changed=\d+", output) == ["changed=0"]
+    assert set(re.findall(r"changed=\d+", output)) == {"changed=0"}
     assert "cannot be ordered" not in output
 
 
@@ -160,7 +163,7 @@ def test_bad_input_changes_nothing(
 
     assert f"zone {zone['zone']}: {error} Client Error" in output
     assert "wrong-token" not in output
-    assert re.findall(r"changed=\d+", output) == ["changed=0"]
+    assert set(re.findall(r"changed=\d+", output)) == {"changed=0"}
     assert json.loads(site.settings_file.read_text()) == ZONES
     with site.cluster.client() as client:
         assert client.get_cluster().spec.acme.dns_zones == ("corp.example", "api.example")

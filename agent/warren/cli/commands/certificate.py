@@ -51,15 +51,15 @@ def list_certificates(options: Options) -> int:
             view.secret,
             summarize_names(view.hosts),
             f"imported from {view.from_}" if view.from_ else view.state.value,
-            view.challenge or "-",
             _format_date(view.expires_at),
             _format_date(view.renews_at),
             summarize_names(view.routes),
+            view.challenge or "-",
             view.reason,
         )
         for view in found
     ]
-    headers = ("SECRET", "HOSTS", "STATE", "CHALLENGE", "EXPIRES", "RENEWS", "ROUTES", "PROBLEM")
+    headers = ("SECRET", "HOSTS", "STATE", "EXPIRES", "RENEWS", "ROUTES", "CHALLENGE", "PROBLEM")
     return listing.show(options, [route_reports.certificate(view) for view in found], headers, rows)
 
 

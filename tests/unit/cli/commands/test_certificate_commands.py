@@ -27,10 +27,10 @@ def test_certificates_are_listed_with_their_problems(warren: Run, manager: InMem
     listed = warren("certificate", "ls")
 
     assert [re.split("  +", line) for line in listed.out.splitlines()] == [
-        ["SECRET", "HOSTS", "STATE", "EXPIRES", "RENEWS", "ROUTES", "PROBLEM"],
+        ["SECRET", "HOSTS", "STATE", "EXPIRES", "RENEWS", "ROUTES", "CHALLENGE", "PROBLEM"],
         [
             *("certificate-shop-example", "shop.example", "failed", "2026-08-30", "2026-07-31"),
-            *("-", "the ACME server rejected the order: DNS problem"),
+            *("-", "http-01", "the ACME server rejected the order: DNS problem"),
         ],
     ]
 
