@@ -37,6 +37,7 @@ class Feature(Enum):
     NODE_PROTECTION = "node protection"
     SUBPATH_ROUTES = "routes with subpaths_only"
     ONE_OFFS = "one-off jobs"
+    DNS_CREDENTIALS = "credentials for warren-dns-hook"
     PORT_FORWARDING = "port forwarding"
     EXEC_OPTIONS = "exec with --env, --workdir or --detach"
     BACKUPS = "scheduled backups"
@@ -44,8 +45,6 @@ class Feature(Enum):
 
 ALL_FEATURES = tuple(sorted(each.value for each in Feature))
 """The features of this version, as its workers report them."""
-DNS_CREDENTIALS = "credentials for warren-dns-hook"
-"""The additional feature of a host that has `DNS_HOOK_SETTINGS`."""
 _DEVICE_DIRECTORY = re.compile(r"/dev/(dri|dvb|infiniband|input|net|snd|vfio|bus/usb(/\d+)?)")
 """The usual directories. Only the node can tell whether another path is one."""
 

@@ -37,6 +37,7 @@ from warren.drivers.runtime.protocols import (
 from warren.drivers.volumes.protocols import MountDrivers
 from warren.model.assignments import Assignment
 from warren.model.cdi import CdiSpecs
+from warren.model.certificates import DNS_HOOK_SETTINGS
 from warren.model.conditions import Subsystem
 from warren.model.edges import EdgeReport
 from warren.model.errors import WarrenError
@@ -192,6 +193,7 @@ class Worker:
             {
                 Feature.PROXIES: self._proxies.can_run if self._proxies else lambda: False,
                 Feature.BACKUPS: config.restic.exists,
+                Feature.DNS_CREDENTIALS: Path(DNS_HOOK_SETTINGS).exists,
             }
         )
         self._traffic = traffic.TrafficController(

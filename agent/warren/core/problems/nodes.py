@@ -9,7 +9,7 @@ from warren.core.plans import drain_status
 from warren.core.problems.problem import Kind, Problem, Subject
 from warren.model.certificates import DNS_HOOK
 from warren.model.conditions import ConditionState
-from warren.model.features import DNS_CREDENTIALS
+from warren.model.features import Feature
 from warren.model.host_runtimes import AGE_MAX
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
 from warren.model.views import Departure
@@ -67,7 +67,7 @@ def _runtime(subject: Subject, node: Node, now: datetime) -> Iterator[Problem]:
 
 def _dns_credentials(state: ClusterState, subject: Subject, node: Node) -> Iterator[Problem]:
     needs = NodeRole.MANAGER in node.spec.roles and settings_of(state).dns_hook == DNS_HOOK
-    if needs and DNS_CREDENTIALS not in node.description.features:
+    if needs and Feature.DNS_CREDENTIALS.value not in node.description.features:
         remedy = "run site.yml on it"
         yield subject.warning(
             f"lacks warren_acme_dns, so as the leader it could not renew certificates; {remedy}"

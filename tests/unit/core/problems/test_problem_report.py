@@ -22,7 +22,6 @@ from warren.model.custom_resources import (
     CustomResourceSpec,
     CustomResourceStatus,
 )
-from warren.model.features import DNS_CREDENTIALS
 from warren.model.jobs import Calendar, RunState, SkippedRuns
 from warren.model.nodes import Availability, NodeRole, NodeState
 from warren.model.rollouts import Rollout, RolloutState, UpdatePolicy
@@ -117,18 +116,14 @@ def test_conditions_and_old_runtimes_count_only_on_ready_nodes() -> None:
 
 
 def test_a_manager_without_the_settings_of_the_shipped_dns_hook_is_listed() -> None:
-    ready = a_node("m1", number=11, roles=(NodeRole.MANAGER,), features=(DNS_CREDENTIALS,))
-    nodes = [ready, MANAGERS[1], a_node()]
+    lacking = a_node("m2", number=12, roles=(NodeRole.MANAGER,), features=())
+    nodes = [MANAGERS[0], lacking, MANAGERS[2], a_node(features=())]
 
-    assert found(a_state(nodes=nodes, acme=AcmeSettings(dns_hook="/bin/own"))) == found(
-        a_state(nodes=nodes)
-    )
-    assert set(found(a_state(nodes=nodes, acme=AcmeSettings(dns_hook=DNS_HOOK)))) - set(
-        found(a_state(nodes=nodes))
-    ) == {
+    assert found(a_state(nodes=nodes, acme=AcmeSettings(dns_hook="/bin/own"))) == []
+    assert found(a_state(nodes=nodes, acme=AcmeSettings(dns_hook=DNS_HOOK))) == [
         "warning node m2: lacks warren_acme_dns, so as the leader it could not renew "
         "certificates; run site.yml on it"
-    }
+    ]
 
 
 def test_unreachable_locked_and_lagging_managers_are_listed_once() -> None:
