@@ -175,6 +175,12 @@ changes:
   returned: success
   type: list
   elements: dict
+plan:
+  description: What the change means for the volume's backups, such as the time of the next one.
+  returned: success with O(state=present)
+  type: list
+  elements: str
+  version_added: 0.4.0
 moved:
   description:
     - The move, with C(source), C(target), the C(volumes) that move together, the C(tasks) that

@@ -672,6 +672,7 @@ class VolumeApplied:
     changes: tuple[Change, ...] = ()
     version: int = 0
     warnings: tuple[str, ...] = ()
+    plan: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

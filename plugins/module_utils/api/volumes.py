@@ -48,6 +48,7 @@ def present(module: WarrenModule, options: tuple[str, ...] = SPEC_OPTIONS) -> di
             changed=applied.changed,
             changes=change_reports.changes(applied.changes),
             diff={"before": before, "after": after},
+            plan=list(applied.plan),
         )
 
 

@@ -148,7 +148,7 @@ def write(options: Options) -> int:
         )
     where = f" on {applied.after.node}" if applied.after.node and not version else ""
     line = f"{name}: {deploy.result_status(applied)}{where}{common.dry_run_mark(options)}"
-    return resources.show_change(options, name, applied, line)
+    return resources.show_change(options, name, applied, *common.plan_lines(line, applied.plan))
 
 
 def manifest(options: Options, name: str) -> dict[str, Any]:

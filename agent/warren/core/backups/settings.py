@@ -96,6 +96,28 @@ def _check_policy(state: ClusterState, policy: BackupPolicy, path: str) -> None:
         )
 
 
+def plan_lines(
+    state: ClusterState, before: VolumeSpec | None, after: VolumeSpec, now: datetime
+) -> tuple[str, ...]:
+    """Says what a change means for a volume's backups, in a cluster that has a target."""
+    policy = after.backup
+    if before is not None and before.backup == policy:
+        return ()
+    if policy is None:
+        has_target = any(each.spec.backup_target for each in state.secrets.values())
+        return (f"volume {after.name} has no backup of its own",) if has_target else ()
+    if not any(Feature.BACKUPS.value in each.description.features for each in state.nodes.values()):
+        return ("no node has restic: run site.yml with warren_backups: true",)
+    if policy.schedule == NEVER:
+        return ("backups run only on request",)
+    stored = state.volumes.get(after.name)
+    last = backups.status_of(state, after.name).latest(BackupAction.BACKUP, *_ATTEMPTS)
+    since = last.started_at if last else stored.created_at if stored else now
+    at = schedules.upcoming(Schedule(line=policy.schedule, time_zone=policy.time_zone), since)
+    when = f"at {at:%Y-%m-%d %H:%M} UTC" if at is not None and at > now else "now"
+    return (f"the next backup is due {when}",)
+
+
 def all_of(state: ClusterState) -> Mapping[str, BackupSchedule]:
     """Returns the settings of the volumes by name, and those of the state."""
     own = state.cluster.spec.state_backup if state.cluster is not None else None

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 
 from warren.core.backups import settings
 from warren.core.problems.problem import RECENT, Kind, Problem, Subject, format_minute
-from warren.model.backups import STATE, BackupAction, BackupPhase, BackupSchedule
+from warren.model.backups import STATE, BackupAction, BackupPhase, BackupPolicy, BackupSchedule
 from warren.state import backups
 from warren.state.cluster import ClusterState
 
@@ -33,6 +33,9 @@ def _scheduled(
 ) -> Iterator[Problem]:
     subject, status = Subject(Kind.BACKUP, name), backups.status_of(state, name)
     prefix = "the state's " if name == STATE else ""
+    # A deployment stores a volume before the jobs that mount it.
+    if isinstance(own, BackupPolicy) and now - state.volumes[name].updated_at > OVERDUE_AFTER:
+        yield from map(subject.warning, settings.job_problems(state, name, own))
     for action in (BackupAction.BACKUP, BackupAction.TEST):
         run = status.latest(action, BackupPhase.SUCCEEDED, BackupPhase.FAILED)
         if run is not None and run.phase is BackupPhase.FAILED:

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 
 from warren.api import convert, warren_pb2
 from warren.core.backups import settings as backup_settings
@@ -75,7 +76,10 @@ class VolumesApi(KindApi):
                 traits=volume_drivers.traits_for(state, after) if stored is None else None,
             )
             edit = SpecEdit(before=before, after=after, version=version)
-            return apply_intent(edit, command, "volume", warren_pb2.VolumeApplied)
+            plan = backup_settings.plan_lines(state, before, after, command.now)
+            return apply_intent(
+                edit, command, "volume", partial(warren_pb2.VolumeApplied, plan=plan)
+            )
 
         return decide
 

@@ -448,6 +448,32 @@ def test_invalid_settings_are_refused(values, message):
     assert refusal(volumes.check, Cluster(services=()).state, spec).startswith(message)
 
 
+def test_a_plan_says_when_the_next_backup_is_due():
+    state, plain = Cluster(used(backup=None)).state, a_volume().spec
+    backed_up = replace(plain, backup=LIVE)
+
+    changes = [
+        (None, plain, NOON),
+        (plain, backed_up, NOON),
+        (plain, backed_up, NIGHT),
+        (plain, plain, NOON),
+    ]
+
+    assert [settings.plan_lines(state, *each) for each in changes] == [
+        ("volume data has no backup of its own",),
+        ("the next backup is due at 2026-06-02 03:00 UTC",),
+        ("the next backup is due now",),
+        (),
+    ]
+
+
+def test_a_job_that_does_not_exist_is_a_problem_before_the_backup_is_due():
+    cluster = Cluster(used(backup=DUMPED))
+
+    assert cluster.problems() == []
+    assert cluster.at(NOON + timedelta(hours=1)).problems() == [("warning", "job dump not found")]
+
+
 def test_a_snapshot_is_chosen_by_id_by_time_and_from_the_own_series():
     hour = timedelta(hours=1)
     first, second, foreign = found = [
