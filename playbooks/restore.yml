@@ -40,7 +40,8 @@
         tasks_from: restorable
       vars: &backup
         warren_cluster_restore_from: >-
-          {{ warren_restore_archive | default(warren_state_backup.repository)
+          {{ warren_restore_archive
+             | default(lookup('warren.core.answers', warren_state_backup={}).warren_state_backup.repository)
              | mandatory('set warren_restore_archive to a backup file, or warren_state_backup') }}
         warren_cluster_restore_passphrase: "{{ warren_backup_passphrase | default('') }}"
         warren_cluster_restore_passphrase_file: >-

@@ -111,7 +111,7 @@
         tasks_from: state_backup
         apply: {tags: [cluster]}
       run_once: true
-      when: warren_state_backup | length > 0 and not (ansible_check_mode and __cluster_unreachable)
+      when: __cluster_state | length > 0 and not (ansible_check_mode and __cluster_unreachable)
       tags: [cluster]
 
     - name: Report unreachable and failed hosts

@@ -261,7 +261,6 @@ from typing import Any
 
 from ansible.module_utils.basic import AnsibleModule
 from ansible_collections.warren.core.plugins.module_utils import architectures, imports
-from ansible_collections.warren.core.plugins.module_utils.api import backup_targets, declarations
 from ansible_collections.warren.core.plugins.module_utils.api.warren import require_warren, run
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files
 from ansible_collections.warren.core.plugins.module_utils.host import membership
@@ -327,23 +326,29 @@ def main() -> None:
         supports_check_mode=True,
     )
     require_warren(module)
-    declarations.mask_secrets(module, {"backup_targets": [module.params["offsite"]]})
 
     def perform() -> dict[str, Any]:
         if not module.params["offsite"]:
             return states[module.params["state"]](module)
         with tempfile.TemporaryDirectory(prefix="warren-restore.") as scratch:
-            _open_offsite(module.params, Path(scratch))
+            _open_offsite(module, Path(scratch))
             return states[module.params["state"]](module)
 
     run(module, perform)
 
 
-def _open_offsite(params: dict[str, Any], scratch: Path) -> None:
+def _open_offsite(module: AnsibleModule, scratch: Path) -> None:
     """Adds the `repository` to the options, and fetches the backup as their `src`."""
+    # The other states must also load with an older agent.
+    from ansible_collections.warren.core.plugins.module_utils.api import (
+        backup_targets,
+        declarations,
+    )
     from warren.bootstrap import offsite
     from warren.drivers.restic.repository import Repository
 
+    params = module.params
+    declarations.mask_secrets(module, {"backup_targets": [params["offsite"]]})
     target = offsite.target_from(params["offsite"])
     params["repository"] = Repository(_restic(params["bundle"], scratch), target)
     if params["state"] in READING:

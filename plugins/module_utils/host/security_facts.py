@@ -189,7 +189,7 @@ class Host:
             *(state, f"{state}/mesh.key", f"{state}/node.json", f"{state}/pki/*.key"),
             *(config.get("audit_dir", "/var/log/warren/audit"), "/run/warren/*.sock"),
             *("/etc/warren/etcd.toml", "/etc/warren/etcd/*.key", config.get("gateway_key", "")),
-            "/etc/warren/acme-dns.json",
+            *("/etc/warren/acme-dns.json", "/etc/warren/state-backup.json"),
         )
         public = ("/etc/warren", "/etc/warren/warren.toml", "/opt/warren", "/opt/warren/venv")
         settings = (runtime["containerd_config"], runtime["registry_dir"])

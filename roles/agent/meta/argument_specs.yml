@@ -86,13 +86,14 @@ argument_specs:
         description: >-
           The target and schedule for off-site backups of the cluster's state. See
           docs/operate/scheduled-backups.md.
-        type: dict
+        type: raw
         default: {}
       warren_backups:
         description: >-
           Whether to install restic, so that the host can back up and restore volumes on a schedule. The default is
           true if C(warren_state_backup) is set.
-        type: bool
+        type: raw
+        default: "{{ warren_state_backup | length > 0 }}"
       warren_agent_config:
         description: Additional settings for /etc/warren/warren.toml.
         type: raw

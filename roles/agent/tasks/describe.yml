@@ -103,7 +103,7 @@
   ansible.builtin.include_tasks:
     file: restic.yml
     apply: {tags: [agent]}
-  when: (warren_backups | bool or __agent_backs_up_state) and not __agent_programs_only | default(false)
+  when: (__agent_answers.warren_backups or __agent_backs_up_state) and not __agent_programs_only | default(false)
 
 - name: Describe the volume drivers
   ansible.builtin.include_tasks:

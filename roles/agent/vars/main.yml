@@ -5,7 +5,7 @@ __agent_answers: >-
             warren_allow_sysctls=[], warren_allow_apparmor_profiles=[],
             warren_allow_host_network=false, warren_gateway_names=[], warren_node_proxies=true,
             warren_protect_node=true, warren_protected_networks=[], warren_allow_node_ports=[],
-            warren_acme_dns=[],
+            warren_acme_dns=[], warren_state_backup={}, warren_backups=false,
             warren_agent_packages=[], warren_agent_discard_packages=[], warren_volume_drivers={}) }}
 __agent_host: "{{ ansible_facts.warren_host }}"
 __agent_runtime: "{{ ansible_facts.warren_host.runtime }}"
@@ -60,7 +60,7 @@ __agent_portable_config:
 __agent_roles: "{{ ansible_facts.warren_host.member.roles | default([]) }}"
 __agent_is_manager: >-
   {{ 'warren_managers' in group_names or 'manager' in __agent_roles }}
-__agent_backs_up_state: "{{ warren_state_backup | length > 0 and __agent_is_manager }}"
+__agent_backs_up_state: "{{ __agent_answers.warren_state_backup | length > 0 and __agent_is_manager }}"
 # A worker that is being promoted does not run a manager until the cluster has promoted it.
 __agent_runs_manager: "{{ __agent_is_manager and ('manager' in __agent_roles or not __agent_roles) }}"
 __agent_units: "{{ (['warren-manager.service'] if __agent_runs_manager else []) + ['warren-worker.service'] }}"

@@ -124,7 +124,7 @@ argument_specs:
         description: >-
           The target and schedule for off-site backups of the cluster's state. See
           docs/operate/scheduled-backups.md.
-        type: dict
+        type: raw
         default: {}
       warren_cluster_default_access:
         description: >-

@@ -18,7 +18,7 @@
     link_network: "{{ warren_cluster_link_network | default(omit) }}"
     border_port: "{{ warren_cluster_border_port | default(omit) }}"
     protect_nodes: "{{ warren_cluster_protect_nodes | default(omit) }}"
-    state_backup: "{{ omit if warren_state_backup else {} }}"
+    state_backup: "{{ omit if __cluster_state else {} }}"
     default_access: "{{ warren_cluster_default_access }}"
     acme: "{{ __cluster_acme }}"
     trusted_proxies: "{{ __cluster_options.warren_trusted_proxies }}"

@@ -19,7 +19,8 @@ __cluster_node_border: >-
 __cluster_options: >-
   {{ lookup('warren.core.answers', warren_cluster_dns_forwarders=[], warren_node_labels={},
             warren_trusted_proxies=[], warren_ingress_settings={}, warren_acme_dns=[], warren_acme_wildcards=[],
-            warren_cluster_extra_task_networks=[], warren_node_border=false, warren_agent_config={}) }}
+            warren_cluster_extra_task_networks=[], warren_node_border=false, warren_agent_config={},
+            warren_state_backup={}) }}
 __cluster_units: >-
   {{ (['warren-manager.service'] if __cluster_is_manager else []) + ['warren-worker.service'] }}
 __cluster_agent_python: /opt/warren/venv/bin/python
@@ -83,14 +84,15 @@ __cluster_acme:
   wildcards: "{{ __cluster_options.warren_acme_wildcards }}"
   profile: "{{ warren_acme_profile }}"
 __cluster_target_keys: [repository, password, env, ca_certificate, ssh_key, known_hosts]
-__cluster_state_items: "{{ warren_state_backup | dict2items }}"
-__cluster_state_keep: "{{ warren_state_backup.keep | default({'hourly': 24, 'daily': 7, 'weekly': 4, 'monthly': 6}) }}"
+__cluster_state: "{{ __cluster_options.warren_state_backup }}"
+__cluster_state_items: "{{ __cluster_state | dict2items }}"
+__cluster_state_keep: "{{ __cluster_state.keep | default({'hourly': 24, 'daily': 7, 'weekly': 4, 'monthly': 6}) }}"
 __cluster_state_schedule: >-
   {{ {'schedule': '@hourly'}
      | combine(__cluster_state_items | rejectattr('key', 'in', __cluster_target_keys) | items2dict,
                {'keep': __cluster_state_keep if __cluster_state_keep is mapping else {'last': __cluster_state_keep}}) }}
 # Without a file, a restore reads the backups of the state.
-__cluster_restores_offsite: "{{ warren_cluster_restore_from == warren_state_backup.repository | default(none) }}"
+__cluster_restores_offsite: "{{ warren_cluster_restore_from == __cluster_state.repository | default(none) }}"
 __cluster_restore_offsite: >-
   {{ __cluster_state_items | selectattr('key', 'in', __cluster_target_keys) | items2dict
      if __cluster_restores_offsite else {} }}

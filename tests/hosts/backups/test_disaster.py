@@ -35,9 +35,9 @@ DOCKERFILE = """FROM scratch
 COPY busybox /bin/
 CMD ["/bin/busybox", "httpd", "-f", "-p", "8000", "-h", "/uploads"]
 """
-POSTGRES = """[ -s /data/PG_VERSION ] || {
+POSTGRES = """[ -s /pg/data/PG_VERSION ] || {
   initdb --auth=trust --locale=C --username=postgres
-  echo 'host replication all all trust' >> /data/pg_hba.conf
+  echo 'host replication all all trust' >> /pg/data/pg_hba.conf
 }
 exec postgres -c jit=off -c listen_addresses='*' -c unix_socket_directories=/tmp
 """
@@ -50,24 +50,25 @@ CHECK = f"""pg_ctl --wait start -o '-c listen_addresses= -c unix_socket_director
 def project(postgres: str) -> dict:
     def script(text: str) -> dict:
         entrypoint = ["/bin/sh", "-ec", text.replace("$", "$$")]
-        return {"image": postgres, "user": "70:70", "entrypoint": entrypoint}
+        common = {"image": postgres, "user": "70:70", "environment": {"PGDATA": "/pg/data"}}
+        return {**common, "entrypoint": entrypoint}
 
     def on(node: str) -> dict:
         return {"deploy": {"placement": {"constraints": [f"node.hostname == {node}"]}}}
 
     nightly = {"target": "offsite", "schedule": "0 3 * * *"}
-    dump = "rm -rf /data/*; pg_basebackup -h db -D /data -c fast; busybox chmod 0700 /data"
+    dump = "rm -rf /pg/data; pg_basebackup -h db -D /pg/data -c fast"
     services = {
         "db": {
-            **script(f"busybox chmod 0700 /data; {POSTGRES}"),
+            **script(POSTGRES),
             **on("w1"),
-            "volumes": ["pg-data:/data"],
+            "volumes": ["pg-data:/pg"],
             "healthcheck": {"test": ["CMD", "pg_isready", "-q"], "interval": "2s"},
         },
-        "dump": {**script(dump), "volumes": ["pg-base:/data"], "x-warren": {"mode": "job"}},
+        "dump": {**script(dump), "volumes": ["pg-base:/pg"], "x-warren": {"mode": "job"}},
         "check": {
             **script(CHECK),
-            "volumes": ["pg-base:/data:ro"],
+            "volumes": ["pg-base:/pg:ro"],
             "x-warren": {"job": {"backoff_limit": 0}},
         },
         "web": {

@@ -67,7 +67,7 @@ def as_variables(settings: dict[str, Any]) -> dict[str, Any]:
     return {
         f"warren_{name}" if name in without_prefix else f"warren_cluster_{name}": value
         for name, value in settings.items()
-        if name not in ("acme", "ingress")
+        if name not in ("acme", "ingress", "state_backup")  # tests/hosts/backups sets the last.
     } | {
         "warren_ingress_settings": settings["ingress"],
         **{f"warren_acme_{name}": value for name, value in acme.items()},

@@ -257,7 +257,7 @@ def test_a_backup_without_the_ca_key_gets_a_new_ca(config: Config, tmp_path: Pat
 def test_the_restored_log_records_the_command_version_that_it_requires(
     config: Config, tmp_path: Path
 ) -> None:
-    """The required version depends on the backup's content, not on the manager that created it."""
+    """An older manager would not know that the cluster is a restored copy."""
     state = replace(a_backed_up_state(), configs={"nginx": a_config()})
     path = write(tmp_path / "configs.backup", commands_version=4, state=state)
 
@@ -265,10 +265,10 @@ def test_the_restored_log_records_the_command_version_that_it_requires(
 
     with pytest.raises(
         UnsupportedVersion,
-        match="includes commands of version 3, but this manager supports version 2",
+        match="includes commands of version 7, but this manager supports version 6",
     ):
-        stored(config, made, version=2)
-    assert stored(config, made, version=3).configs == state.configs
+        stored(config, made, version=6)
+    assert stored(config, made, version=7).configs == state.configs
 
 
 def test_an_altered_secret_is_reported_and_the_rest_is_restored(

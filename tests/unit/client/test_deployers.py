@@ -95,6 +95,21 @@ def test_workloads_are_applied_next_to_an_unchanged_platform(deployer: Client) -
     assert (created.changed, same.changed, len(pruned.pruned)) == (True, False, 3)
 
 
+def test_backups_cannot_be_sent_elsewhere(operator: Client, deployer: Client) -> None:
+    target = {"name": "s3", "repository": "s3:https://s3.example/a", "password": "a-long-password"}
+    apply(operator, backup_targets=[target])
+
+    found = [
+        denial(lambda: apply(deployer, backup_targets=[{**target, "name": "mine"}])),
+        denial(
+            lambda: apply(deployer, backup_targets=[{**target, "password": "another-password"}])
+        ),
+        denial(lambda: deployer.delete_secret("s3")),
+    ]
+
+    assert found == [f"change backup target {name}" for name in ("mine", "s3", "s3")]
+
+
 @pytest.mark.parametrize("dry_run", [False, True])
 def test_a_declaration_cannot_change_other_kinds(
     manager: InMemoryManager, deployer: Client, dry_run: bool

@@ -34,7 +34,8 @@ HOST_CODE = [
 NOT_REACHED = {
     # The states that use these run on the control node.
     "plugins/modules/warren_node.py": {"node_readiness", "warnings"},
-    "plugins/modules/warren_restore.py": {"restore_report"},
+    "plugins/modules/warren_restore.py": {"restore_report", "offsite", "Repository", "take_over"},
+    "plugins/modules/warren_cluster.py": {"take_over"},
     # The module asks for a newer agent.
     "plugins/module_utils/host/membership.py": {"StoreEngine", "check_store"},
     "plugins/modules/warren_volume_restore.py": {"commit", "discard"},

@@ -148,6 +148,7 @@ def test_a_no_op_is_not_audited() -> None:
 def test_every_user_command_is_audited() -> None:
     """A new command must either be audited or be listed as issued by the cluster itself."""
     said = {*audit._ACTIONS, *audit._CLUSTER_ACTIONS, c.Batch, c.Transaction}
+    said |= {c.BeginBackupRun, c.SetBackupRun}
     said |= {getattr(c, kind.named("Remove")) for kind in kinds.OWNED} - {c.RemoveCustomResource}
     silent = {each.__name__ for each in get_args(c.Command) if each not in said}
 

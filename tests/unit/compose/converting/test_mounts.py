@@ -410,3 +410,23 @@ def test_a_missing_folder_with_a_dot_in_its_name_is_not_taken_for_a_file(target:
     manifest, _ = convert_web(volumes=[bind(f"{DIRECTORY}/init", target)])
 
     assert manifest == {"mounts": [{"source": "shop-init", "target": target}]}
+
+
+def test_the_backup_of_a_volume_names_jobs_and_volumes_by_their_keys() -> None:
+    backup = {"before": {"job": "dump"}, "restore_test": {"job": "shared"}, "copy_of": "data"}
+    volumes = {"data": {}, "base": {"x-warren": {"backup": {"target": "s3", **backup}}}}
+
+    converted = convert_services({"dump": {"image": "dump:1"}}, volumes=volumes)
+
+    assert [each["backup"] for each in converted.sections["volumes"] if "backup" in each] == [
+        {**backup, "target": "s3", "before": {"job": "shop-dump"}, "copy_of": "shop-data"}
+    ]
+
+
+@pytest.mark.parametrize(
+    "volume", [{"x-warren": {"backups": {}}}, {"x-warren": {"backup": {}}, "external": True}]
+)
+def test_a_backup_that_would_not_be_made_is_refused(volume: dict[str, Any]) -> None:
+    (refusal,) = convert_services({}, volumes={"data": volume}).refusals
+
+    assert str(refusal).startswith("volumes.data.x-warren: ")

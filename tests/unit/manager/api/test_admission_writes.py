@@ -42,7 +42,7 @@ PORT = [{"target": 80, "published": 8080}]
 EVALUATED = {
     *("ApplyService", "ApplyRoute", "ApplyVolume", "ApplyCustomResource", "ApplyDeclaration"),
     *("ConditionalWrite", "RunJob", "RollBackService", "MoveVolume", "ReleaseVolume"),
-    *("FillVolume", "PushImage"),
+    *("FillVolume", "PushImage", "RestoreVolume"),
 }
 EXEMPT = {
     "the way out is always open": (
@@ -55,7 +55,7 @@ EXEMPT = {
         *("RestartService", "StartService", "HoldVolume", "ResumeVolume", "ResolveImage"),
         *("SetCustomResourceStatus", "FinishCustomResourceDeletion", "OrderCertificates"),
         *("Exec", "ExecStream", "ExecAsUser", "ExecStreamAsUser", "Copy"),
-        *("PortForward", "Attach"),
+        *("PortForward", "Attach", "RunBackup", "CancelBackup"),
     ),
     "policies do not apply to its kind": (
         *("ApplySecret", "DeleteSecret", "ApplyConfig", "DeleteConfig"),
@@ -69,7 +69,7 @@ EXEMPT = {
         *("RotateSecretKeys", "RotateKeys", "RotateCa", "RotateIdentityCa"),
         *("CreateJoinToken", "DeleteJoinToken", "CreateToken", "IssueOperatorCertificate"),
         *("RenewAccess", "RevokeAccess", "InvitePeer", "AcceptPeering", "DeletePeering"),
-        *("PausePeering", "ResumePeering", "ForgetPeer", "CheckNodes"),
+        *("PausePeering", "ResumePeering", "ForgetPeer", "CheckNodes", "TakeOverCluster"),
     ),
 }
 

@@ -10,7 +10,7 @@ from tests.unit.worker.worker_kit import running
 @in_virtual_time
 async def test_haproxy_that_is_installed_later_is_reported() -> None:
     installed: list[str] = []
-    monitor = FeatureMonitor(lambda: bool(installed))
+    monitor = FeatureMonitor({Feature.PROXIES: lambda: bool(installed)})
     in_hello = monitor.read()
 
     async with running(monitor.run()):
