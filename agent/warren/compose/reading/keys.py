@@ -576,6 +576,7 @@ PROJECT = Schema(
                     "driver_opts": _OPTIONS,
                     "external": _EXTERNAL,
                     "labels": _LABELS,
+                    "x-warren": _OPAQUE,
                 },
             )
         ),

@@ -111,3 +111,15 @@ def test_a_mistake_is_reported(warren: Run, extension: Any, code: int, text: str
     ran = up(warren, extension)
 
     assert (ran.code, text in ran.err) == (code, True), ran
+
+
+def test_the_backup_of_a_volume_is_read_from_the_file(warren: Run) -> None:
+    backup = {"target": "s3", "live": True}
+    services = {"db": {"image": "db:1", "volumes": ["data:/data"]}}
+    volumes = {"data": {"x-warren": {"backup": backup}}}
+    project = {"name": "shop", "services": services, "volumes": volumes}
+    Path("compose.yaml").write_text(yaml.safe_dump(project))
+
+    converted = yaml.safe_load(warren("compose", "convert").out)
+
+    assert converted["volumes"]["shop-data"]["backup"] == backup
