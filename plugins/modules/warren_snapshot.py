@@ -21,7 +21,8 @@ options:
     default: ""
   state:
     description:
-      - V(taken) runs a backup, and V(tested) a restore test.
+      - V(taken) runs a backup, and V(tested) a restore test. They follow a run that is in progress,
+        or fail during one if O(wait=false).
       - V(restored) fetches a snapshot, stops the volume's tasks briefly, and B(deletes the volume's
         current data).
       - V(canceled) cancels the run that is in progress.
@@ -161,6 +162,7 @@ def perform(module: WarrenModule) -> dict[str, Any]:
     for option in (*SELECTORS, "at"):
         if params[option] and state != "restored":
             raise InvalidInput("requires state=restored", path=option)
+    timeout = timedelta(seconds=params["wait_timeout"])
     with module.client() as client:
         if state == "canceled":
             plan = client.cancel_backup(name, dry_run=dry_run)
@@ -169,13 +171,13 @@ def perform(module: WarrenModule) -> dict[str, Any]:
             selected = {option: params[option] for option in SELECTORS}
             plan = client.restore_volume(name, at=at, **selected, dry_run=dry_run)
         else:
-            test, create = state == "tested", params["create"]
-            plan = client.run_backup(name, test=test, create=create, dry_run=dry_run)
+            how = {"test": state == "tested", "create": params["create"], "waits": params["wait"]}
+            plan = backups.start(client, name, **how, dry_run=dry_run, timeout=timeout)
         for warning in plan.warnings:
             module.warn(warning)
         found = plan.run
         if params["wait"] and state != "canceled" and not dry_run:
-            found = backups.wait(client, plan, timeout=timedelta(seconds=params["wait_timeout"]))
+            found = backups.wait(client, plan, timeout=timeout)
             if found.message:
                 module.warn(found.message)
     report = backup_reports.run(found) if found is not None else {}

@@ -71,11 +71,21 @@ def _add_run_options(parser: argparse.ArgumentParser) -> None:
 
 def backup(options: Options) -> int:
     """Starts a backup or a restore test, and follows it."""
+    from warren.client.readiness import backups
+
     with common.client(options) as client:
         if options.cancel:
             return _cancel(options, client)
-        how = {"test": options.test, "create": options.create, "dry_run": options.dry_run}
-        return _follow(options, client, client.run_backup(options.name, **how))
+        plan = backups.start(
+            client,
+            options.name,
+            test=options.test,
+            create=options.create,
+            dry_run=options.dry_run,
+            waits=not options.detach,
+            on_progress=common.print_stderr,
+        )
+        return _follow(options, client, plan)
 
 
 def restore(options: Options) -> int:
@@ -104,7 +114,7 @@ def _follow(options: Options, client: "Client", plan: "BackupPlan") -> int:
 
     run, subject = plan.run, backups.subject(plan)
     assert run is not None
-    line = f"{subject}: {run.action.noun} {'starts' if plan.changed else 'is in progress'}"
+    line = f"{subject}: {run.action.noun} starts"
     line += f" on {run.node_name}" if run.node_name else ""
     line += f" with snapshot {run.snapshot.label}" if run.snapshot else ""
     line += f"; {', '.join(plan.tasks)} will stop briefly" if plan.tasks else ""
@@ -115,7 +125,7 @@ def _follow(options: Options, client: "Client", plan: "BackupPlan") -> int:
         try:
             run = backups.wait(client, plan, on_progress=common.print_stderr)
         except KeyboardInterrupt:
-            if plan.changed and client.cancel_backup(plan.name).changed:
+            if client.cancel_backup(plan.name).changed:
                 common.print_stderr(f"{subject}: {run.action.noun} canceled")
             raise
         common.print_text(options, f"{subject}: {run.summary}")

@@ -5,11 +5,12 @@ The cluster carries out the run, so it continues when the client is gone.
 
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
-from warren.model.backups import BackupPhase, BackupPlan, BackupRun
-from warren.model.errors import DeadlineExceeded, Unavailable, WaitFailed
+from warren.model.backups import BackupAction, BackupPhase, BackupPlan, BackupRun
+from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WaitFailed
 from warren.model.units import format_duration
 from warren.model.volume_moves import milestone
 
@@ -24,6 +25,32 @@ def subject(plan: BackupPlan) -> str:
     return f"volume {plan.name}" if plan.name else "state"
 
 
+def start(
+    client: "Client",
+    name: str,
+    *,
+    test: bool,
+    create: bool,
+    dry_run: bool,
+    waits: bool,
+    timeout: timedelta | None = None,
+    on_progress: Callable[[str], None] = lambda _: None,
+) -> BackupPlan:
+    """Starts a backup or a test after any run in progress, which would lack the latest data."""
+    while not (plan := client.run_backup(name, test=test, create=create, dry_run=dry_run)).changed:
+        assert plan.run is not None
+        problem = f"{subject(plan)}: another {plan.run.action.noun} is in progress"
+        if not waits:
+            raise FailedPrecondition(problem)
+        on_progress(f"{problem}; this one follows it")
+        if dry_run:
+            action = BackupAction.TEST if test else BackupAction.BACKUP
+            run = BackupRun(id="", action=action, started_at=plan.run.started_at)
+            return replace(plan, changed=True, run=run)
+        _wait_ended(client, plan, timeout, lambda _: None)
+    return plan
+
+
 def wait(
     client: "Client",
     plan: BackupPlan,
@@ -32,6 +59,18 @@ def wait(
     on_progress: Callable[[str], None] = lambda _: None,
 ) -> BackupRun:
     """Returns the run when it has succeeded. Raises WaitFailed otherwise, and after `timeout`."""
+    run = _wait_ended(client, plan, timeout, on_progress)
+    if run.phase is not BackupPhase.SUCCEEDED:
+        raise WaitFailed(f"{subject(plan)}: {run.summary}")
+    return run
+
+
+def _wait_ended(
+    client: "Client",
+    plan: BackupPlan,
+    timeout: timedelta | None,
+    on_progress: Callable[[str], None],
+) -> BackupRun:
     started, reported = time.monotonic(), ""
     while True:
         try:
@@ -39,10 +78,8 @@ def wait(
         except (Unavailable, DeadlineExceeded) as error:
             progress = f"cannot be inspected: {error.message}"
         else:
-            if run.phase is BackupPhase.SUCCEEDED:
-                return run
             if not run.live:
-                raise WaitFailed(f"{subject(plan)}: {run.summary}")
+                return run
             progress = run.summary
         if milestone(progress) != milestone(reported):
             reported = progress

@@ -29,7 +29,7 @@ class Origin:
 def backup(
     state: ClusterState, name: str, action: BackupAction, now: datetime, run_id: str
 ) -> BackupPlan:
-    """Plans a backup or a test. If one is in progress, the plan has that run and is unchanged."""
+    """Plans a backup or a test. If any run is in progress, the plan has it and is unchanged."""
     if name != STATE:
         _require(state, name)
         name = settings.sources(backups.policies(state)).get(name, name)
@@ -38,10 +38,8 @@ def backup(
     if own is None:
         remedy = "set its backup" if name != STATE else "set warren_state_backup and run site.yml"
         raise FailedPrecondition(f"{what} has no backup settings: {remedy}")
-    if status.live_run is not None and status.live_run.action is action:
-        return BackupPlan(name=name, run=status.live_run)
     if status.live_run is not None:
-        raise FailedPrecondition(f"a {status.live_run.action.noun} of {what} is in progress")
+        return BackupPlan(name=name, run=status.live_run)
     if reason := settings.blocker(state, name, own):
         raise FailedPrecondition(reason)
     if action is BackupAction.TEST and status.backed_up is None:

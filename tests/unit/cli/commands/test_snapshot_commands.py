@@ -89,6 +89,23 @@ def test_a_restore_is_canceled_and_its_copy_deleted(warren: Run, manager: InMemo
     assert manager.hosts.transfers.deleted == [("m1", "incoming copy")]
 
 
+def test_a_backup_follows_the_one_in_progress(
+    warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    manager.hosts.backups.finishes = False
+    warren("volume", "backup", "data", "--detach")
+
+    detached = warren("volume", "backup", "data", "--detach")
+    planned = warren("volume", "backup", "data", "--test", "--dry-run")
+    finish = lambda _: setattr(manager.hosts.backups, "finishes", True)  # noqa: E731
+    monkeypatch.setattr("warren.cli.common.print_stderr", finish)
+    followed = warren("volume", "backup", "data")
+
+    assert detached == CliResult(1, "", "warren: volume data: another backup is in progress\n")
+    assert planned.out == "volume data: restore test starts (dry run)\n"
+    assert "backup succeeded with snapshot 22222222" in followed.out
+
+
 def test_no_service_or_peer_gets_a_target(warren: Run, tmp_path) -> None:
     (tmp_path / "plain.yml").write_text("secrets: {s3: {backup_target: false}}")
     (tmp_path / "shared.yml").write_text("secrets: {s3: {export_to: [north]}}")
