@@ -39,6 +39,7 @@ action_groups:
     - warren_node_info
     - warren_peering
     - warren_peering_info
+    - warren_problems_info
     - warren_prune
     - warren_ranking
     - warren_ranking_info

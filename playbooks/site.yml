@@ -105,6 +105,13 @@
         tasks_from: check
       tags: [cluster]
 
+    - name: Configure notifications
+      ansible.builtin.import_role:
+        name: warren.core.cluster
+        tasks_from: notifications
+        rolespec_validate: false
+      tags: [cluster]
+
     - name: Start the backups of the state
       ansible.builtin.include_role:
         name: warren.core.cluster

@@ -42,6 +42,7 @@ POLLING_MODULES = (
     "check_program",
     "name_servers",
     "node_checks",
+    "notifier",
     "proxy_loop",
     "polling",
     "pruner",

@@ -177,6 +177,38 @@ options:
           HTML error pages by status code. They are used for 404 responses and for routes that have
           no error page of their own.
         type: dict
+  notifications:
+    description:
+      - Receivers of notifications about problems. Replaces all current notification settings.
+      - The secrets must exist, so this cannot be set when the cluster is created. A new channel
+        gets the current problems, which the module reports as warnings, also in check mode.
+    type: dict
+    version_added: 0.4.0
+    suboptions:
+      channels:
+        description: The channels, at most 20.
+        type: list
+        elements: dict
+        suboptions:
+          secret:
+            description: Name of the Warren secret that contains the channel's Apprise URL.
+            type: str
+            required: true
+          severity:
+            description: Least urgent severity that is sent. Defaults to V(warning).
+            type: str
+            choices: [warning, critical]
+          stacks:
+            description: Send only the problems of these stacks.
+            type: list
+            elements: str
+      heartbeat_secret:
+        description:
+          Name of the Warren secret that contains a URL, which the leader requests every minute.
+        type: str
+      delay:
+        description: Time for which a problem must last before it is sent. Defaults to V(30s).
+        type: str
   acme:
     description:
       - ACME server that issues the certificates for routes. Replaces all current ACME settings.
@@ -442,6 +474,7 @@ SETTINGS = (
     "acme",
     "trusted_proxies",
     "ingress",
+    "notifications",
     "mesh_mtu",
     "heartbeat_interval",
     "node_down_after",
@@ -505,6 +538,22 @@ def main() -> None:
                     "error_pages": {"type": "dict"},
                 },
             },
+            "notifications": {
+                "type": "dict",
+                "options": {
+                    "channels": {
+                        "type": "list",
+                        "elements": "dict",
+                        "options": {
+                            "secret": {"type": "str", "required": True, "no_log": False},
+                            "severity": {"type": "str", "choices": ["warning", "critical"]},
+                            "stacks": {"type": "list", "elements": "str"},
+                        },
+                    },
+                    "heartbeat_secret": {"type": "str", "no_log": False},
+                    "delay": {"type": "str"},
+                },
+            },
             "mesh_mtu": {"type": "int"},
             "heartbeat_interval": {"type": "str"},
             "node_down_after": {"type": "str"},
@@ -544,6 +593,8 @@ def present(module: WarrenModule) -> dict[str, Any]:
 
 def _create(module: WarrenModule) -> dict[str, Any]:
     settings, given = parse_cluster(_settings(module.params))
+    if module.params["notifications"]:
+        raise InvalidInput("needs secrets, so set it once the cluster runs", path="notifications")
     if hasattr(settings, "protect_nodes") and "protect_nodes" not in given:
         settings = replace(settings, protect_nodes=True)
     node, _fields = parse_node(
@@ -601,7 +652,8 @@ def _change(module: WarrenModule) -> dict[str, Any]:
             operator = _operator(module, client)
         view = client.get_cluster()
     report = reports.cluster(view)
-    for warning in (*view.network_warnings, *_store_warnings(report, module.params["store"])):
+    of_store = _store_warnings(report, module.params["store"])
+    for warning in (*view.network_warnings, *of_store, *getattr(applied, "warnings", ())):
         module.warn(warning)
     before, after = changed_lines(applied.changes)
     return {
@@ -693,10 +745,14 @@ def _expiry(token: dict[str, str]) -> tuple[Any, Any]:
 
 
 def _settings(params: dict[str, Any]) -> dict[str, Any]:
-    given = {name: params[name] for name in SETTINGS if params[name] is not None}
-    for name in given.keys() & {"acme", "ingress"}:
-        given[name] = {key: value for key, value in given[name].items() if value is not None}
+    given: dict[str, Any] = _without_unset({name: params[name] for name in SETTINGS})
     return given
+
+
+def _without_unset(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {key: _without_unset(each) for key, each in value.items() if each is not None}
+    return list(map(_without_unset, value)) if isinstance(value, list) else value
 
 
 def _diff(before: str, after: str) -> dict[str, str]:

@@ -159,6 +159,8 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "RenewLease", DEPLOYERS, changes=True),
     Method("Control", "ReleaseLease", DEPLOYERS, changes=True),
     Method("Control", "ListLeases", READERS),
+    Method("Control", "ListProblems", READERS, leader=False),
+    Method("Control", "TestNotification", USERS, changes=True, repeatable=False),
     Method("Control", "ListCertificates", READERS),
     Method("Control", "OrderCertificates", DEPLOYERS, changes=True),
     Method("Control", "Rebalance", USERS, changes=True),

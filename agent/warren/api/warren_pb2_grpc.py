@@ -669,6 +669,16 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ListLeasesRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ListLeasesResponse.FromString,
                 _registered_method=True)
+        self.ListProblems = channel.unary_unary(
+                '/warren.v1.Control/ListProblems',
+                request_serializer=warren_dot_api_dot_warren__pb2.ListProblemsRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.ListProblemsResponse.FromString,
+                _registered_method=True)
+        self.TestNotification = channel.unary_unary(
+                '/warren.v1.Control/TestNotification',
+                request_serializer=warren_dot_api_dot_warren__pb2.TestNotificationRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.TestNotificationResponse.FromString,
+                _registered_method=True)
         self.ListCertificates = channel.unary_unary(
                 '/warren.v1.Control/ListCertificates',
                 request_serializer=warren_dot_api_dot_warren__pb2.ListCertificatesRequest.SerializeToString,
@@ -1531,6 +1541,18 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ListProblems(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def TestNotification(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ListCertificates(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -2274,6 +2296,16 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.ListLeases,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ListLeasesRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ListLeasesResponse.SerializeToString,
+            ),
+            'ListProblems': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListProblems,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.ListProblemsRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.ListProblemsResponse.SerializeToString,
+            ),
+            'TestNotification': grpc.unary_unary_rpc_method_handler(
+                    servicer.TestNotification,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.TestNotificationRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.TestNotificationResponse.SerializeToString,
             ),
             'ListCertificates': grpc.unary_unary_rpc_method_handler(
                     servicer.ListCertificates,
@@ -5785,6 +5817,60 @@ class Control:
             '/warren.v1.Control/ListLeases',
             warren_dot_api_dot_warren__pb2.ListLeasesRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.ListLeasesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListProblems(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/ListProblems',
+            warren_dot_api_dot_warren__pb2.ListProblemsRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.ListProblemsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def TestNotification(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/TestNotification',
+            warren_dot_api_dot_warren__pb2.TestNotificationRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.TestNotificationResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -178,6 +178,8 @@ class ControlStub:
     RenewLease: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RenewLeaseRequest, _warren_pb2.LeaseView]
     ReleaseLease: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ReleaseLeaseRequest, _warren_pb2.ReleaseLeaseResponse]
     ListLeases: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListLeasesRequest, _warren_pb2.ListLeasesResponse]
+    ListProblems: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListProblemsRequest, _warren_pb2.ListProblemsResponse]
+    TestNotification: _grpc.UnaryUnaryMultiCallable[_warren_pb2.TestNotificationRequest, _warren_pb2.TestNotificationResponse]
     ListCertificates: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListCertificatesRequest, _warren_pb2.ListCertificatesResponse]
     OrderCertificates: _grpc.UnaryUnaryMultiCallable[_warren_pb2.OrderCertificatesRequest, _warren_pb2.OrderCertificatesResponse]
     Rebalance: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RebalanceRequest, _warren_pb2.Rebalanced]
@@ -355,6 +357,8 @@ class ControlAsyncStub(ControlStub):
     RenewLease: _aio.UnaryUnaryMultiCallable[_warren_pb2.RenewLeaseRequest, _warren_pb2.LeaseView]  # type: ignore[assignment]
     ReleaseLease: _aio.UnaryUnaryMultiCallable[_warren_pb2.ReleaseLeaseRequest, _warren_pb2.ReleaseLeaseResponse]  # type: ignore[assignment]
     ListLeases: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListLeasesRequest, _warren_pb2.ListLeasesResponse]  # type: ignore[assignment]
+    ListProblems: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListProblemsRequest, _warren_pb2.ListProblemsResponse]  # type: ignore[assignment]
+    TestNotification: _aio.UnaryUnaryMultiCallable[_warren_pb2.TestNotificationRequest, _warren_pb2.TestNotificationResponse]  # type: ignore[assignment]
     ListCertificates: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListCertificatesRequest, _warren_pb2.ListCertificatesResponse]  # type: ignore[assignment]
     OrderCertificates: _aio.UnaryUnaryMultiCallable[_warren_pb2.OrderCertificatesRequest, _warren_pb2.OrderCertificatesResponse]  # type: ignore[assignment]
     Rebalance: _aio.UnaryUnaryMultiCallable[_warren_pb2.RebalanceRequest, _warren_pb2.Rebalanced]  # type: ignore[assignment]
@@ -1291,6 +1295,20 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.ListLeasesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.ListLeasesResponse, _abc.Awaitable[_warren_pb2.ListLeasesResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def ListProblems(
+        self,
+        request: _warren_pb2.ListProblemsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.ListProblemsResponse, _abc.Awaitable[_warren_pb2.ListProblemsResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def TestNotification(
+        self,
+        request: _warren_pb2.TestNotificationRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.TestNotificationResponse, _abc.Awaitable[_warren_pb2.TestNotificationResponse]]: ...
 
     @_abc_1.abstractmethod
     def ListCertificates(

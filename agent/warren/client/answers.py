@@ -55,6 +55,7 @@ class ClusterApplied:
     before: ClusterSpec
     after: ClusterSpec
     changes: tuple[Change, ...]
+    warnings: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -31,6 +31,7 @@ from warren.client.calls.job_calls import JobCalls
 from warren.client.calls.lease_calls import LeaseCalls
 from warren.client.calls.node_calls import NodeCalls
 from warren.client.calls.node_check_calls import NodeCheckCalls
+from warren.client.calls.notification_calls import NotificationCalls
 from warren.client.calls.peering_calls import PeeringCalls
 from warren.client.calls.pushed_image_calls import PushedImageCalls
 from warren.client.calls.ranking_calls import RankingCalls
@@ -116,6 +117,7 @@ class Client(
     TaskCalls,
     NodeCalls,
     LeaseCalls,
+    NotificationCalls,
     StoreCalls,
     UsageCalls,
     DeclarationCalls,

@@ -61,6 +61,7 @@ sidecars once
 circuit_breaker consecutive_failures ejection_time identity max_concurrent_requests max_connections
 mtls proxy retry_budget_percent signal threads traffic_policy
 image_warnings pushed
+channels heartbeat_secret notifications open_alerts receivers receives severity stacks
 identity_lifetime identity_warnings
 border border_port link_network
 keepalive_peers public_address

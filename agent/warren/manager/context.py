@@ -18,6 +18,7 @@ from warren.core.assignments import assignment
 from warren.core.cluster import addresses
 from warren.core.cluster.managers import ManagerSet
 from warren.drivers.host import own_addresses
+from warren.drivers.outbound.notifications import NotificationSender
 from warren.manager.admission import AdmissionCounts
 from warren.manager.federation.peers import PeerClusters
 from warren.manager.planning import PlanExecutor
@@ -74,6 +75,7 @@ class ManagerContext:
     """The leader's contact with peer clusters."""
     admission_counts: AdmissionCounts = field(default_factory=AdmissionCounts)
     webhooks: WebhookCaller = field(default_factory=WebhookCaller)
+    notifications: NotificationSender = field(default_factory=NotificationSender)
 
     def managers(self) -> tuple[ManagerAddress, ...]:
         """Returns all managers, from the state, or from node.json until there is a cluster."""

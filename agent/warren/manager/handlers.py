@@ -40,6 +40,7 @@ from warren.manager.api.membership import MembershipApi
 from warren.manager.api.mesh import MeshApi
 from warren.manager.api.node_checks import NodeChecksApi
 from warren.manager.api.nodes import NodesApi
+from warren.manager.api.notifications import FindProblems, NotificationsApi, find_nothing
 from warren.manager.api.peerings import PeeringsApi
 from warren.manager.api.pushed_images import PushedImagesApi
 from warren.manager.api.rankings import RankingsApi
@@ -97,6 +98,7 @@ def api_handlers(
     call_manager: CallManager = call_unavailable,
     autoscale_status: AutoscaleStatusOf = lambda _: None,
     image_keeper: ImageKeeper | None = None,
+    find_problems: FindProblems = find_nothing,
 ) -> dict[str, RpcHandler]:
     """Returns the handlers of all services except the streams, keyed by full method name."""
     streams = streams or StreamRelays(context, sessions)
@@ -107,7 +109,12 @@ def api_handlers(
         ObjectKind.VOLUME: VolumesApi(context, sessions),
         ObjectKind.NODE: NodesApi(context, sessions, prepuller),
         ObjectKind.CLUSTER: ClusterApi(
-            context, query_member, sessions.ca_followed, silence, sessions.identity_reports
+            context,
+            query_member,
+            sessions.ca_followed,
+            silence,
+            sessions.identity_reports,
+            find_problems,
         ),
         ObjectKind.SERVICE: ServicesApi(
             context, convergence, inspector, autoscale_status, prepuller
@@ -136,6 +143,7 @@ def api_handlers(
         ImagesApi(context, sessions),
         ImageTagsApi(context, inspector),
         NodeChecksApi(context, sessions),
+        NotificationsApi(context, find_problems),
         JobsApi(context),
         LeasesApi(context),
         MembersApi(context),

@@ -6,13 +6,14 @@ import time
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from functools import partial
+from typing import TYPE_CHECKING
 
 import warren
 from warren.api import methods
 from warren.bootstrap import demotion, node_files
 from warren.drivers.checks.analysis import HttpAnalysisRunner
 from warren.drivers.checks.protocols import AnalysisRunner
-from warren.manager import identity_metrics, metrics
+from warren.manager import identity_metrics, metrics, receivers
 from warren.manager.api import ca, identities
 from warren.manager.api.command_streams import StreamRelays
 from warren.manager.authorization import ROOT
@@ -58,8 +59,12 @@ from warren.manager.workers.reports import StatusBatcher
 from warren.manager.workers.sessions import Sessions
 from warren.model.errors import WarrenError
 from warren.pki import certificates
+from warren.store.watch import wait_until
 from warren.telemetry import exposition
 from warren.telemetry.metrics_server import MetricsServer
+
+if TYPE_CHECKING:
+    from warren.core.problems.problem import Problem
 
 logger = logging.getLogger(__name__)
 
@@ -96,6 +101,7 @@ class Manager:
             self._forwarder.call_manager,
             autoscale_status=self._autoscaler.status_of,
             image_keeper=image_keeper,
+            find_problems=self._find_problems,
         )
         self.dispatcher = Dispatcher(context, sessions, liveness, reports)
         handlers.update(session_handlers(self.dispatcher, streams))
@@ -128,6 +134,7 @@ class Manager:
             image_keeper.run,
             exchange.run,
             IngressMonitor(context, sessions).run,
+            lambda: self._notify(as_leader=True),
             LinkKeeper(context, sessions).run,
             IsolationMonitor(context, liveness, self._forwarder.member).run,
             lambda: remove_demoted(context),
@@ -173,6 +180,7 @@ class Manager:
                 group.create_task(self._stop_when_demoted(stop)),
                 group.create_task(self._event_log.run(self._catch_up)),
                 group.create_task(self._lock_monitor.run()),
+                group.create_task(self._notify(as_leader=False)),
                 group.create_task(self.gateway.run(self._router, self._event_log)),
             ]
             await self._wait_first_leader(stop)
@@ -180,6 +188,19 @@ class Manager:
             await stop.wait()
             for loop in loops:
                 loop.cancel()
+
+    async def _notify(self, *, as_leader: bool) -> None:
+        """Runs a notifier. A cluster without receivers does not even import it."""
+        context, store = self._context, self._context.store
+        await wait_until(lambda: receivers.exist(store.state), store.changes)
+        from warren.manager.notifier import Notifier
+
+        await Notifier(context, self._find_problems if as_leader else None).run()
+
+    async def _find_problems(self) -> "tuple[Problem, ...]":
+        from warren.manager import problem_facts
+
+        return await problem_facts.problems(self._context, self._router.handle)
 
     async def _catch_up(self) -> None:
         await self._router.read(methods.control("Events"), ROOT, stale=False)

@@ -22,6 +22,7 @@ from warren.model.identity_ca import DEFAULT_LIFETIME, IdentityCa
 from warren.model.ingress_settings import IngressSettings
 from warren.model.links import DEFAULT_BORDER_PORT, DEFAULT_LINK_NETWORK
 from warren.model.nodes import NodeRole
+from warren.model.notifications import NotificationSettings
 from warren.model.provenance import Provenance
 from warren.model.records import dataclass
 from warren.model.services import Secret
@@ -90,6 +91,7 @@ class ClusterSpec:
     Only their `X-Forwarded-For` and `X-Forwarded-Proto` headers are trusted.
     """
     ingress: IngressSettings = IngressSettings()
+    notifications: NotificationSettings = NotificationSettings()
     identity_lifetime: Annotated[timedelta, _IDENTITY_LIFETIMES] = timedelta()
     """The lifetime of the certificates of tasks, or 0 for 7 days."""
     link_network: Annotated[str, OrNothing(Network())] = ""

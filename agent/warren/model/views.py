@@ -11,6 +11,7 @@ from warren.model.autoscaling import AutoscaleStatus
 from warren.model.backups import BackupView
 from warren.model.clusters import CaPhase, ClusterSpec
 from warren.model.nodes import Node, NodeMesh, NodeRole, NodeState
+from warren.model.notifications import ReceiverView
 from warren.model.records import dataclass
 from warren.model.rollouts import Pin, Rollout, Strategy
 from warren.model.secrets import ConfigSpec, FileImportView, KeyLock, SecretSpec
@@ -405,6 +406,8 @@ class ClusterView:
     """The storage engine. Managers of older releases report none, and always use Raft."""
     image_warnings: tuple[str, ...] = ()
     """The pushed images that have too few copies."""
+    receivers: tuple[ReceiverView, ...] = ()
+    """The notification channels, followed by the heartbeat."""
     identity_warnings: tuple[str, ...] = ()
     """The certificates of tasks that were not renewed, and the problems of the identity CA."""
     state_backup: BackupView | None = None

@@ -66,6 +66,7 @@ def cluster(view: ClusterView) -> dict[str, Any]:
         ],
         "network_warnings": list(view.network_warnings),
         "image_warnings": list(view.image_warnings),
+        "receivers": receivers(view),
         "identity_warnings": list(view.identity_warnings),
         "state_backups": backup_reports.status(view.state_backup),
         "restored_at": units.format_time(view.restored_at) if view.restored_at else None,
@@ -155,3 +156,19 @@ def lease(view: LeaseView) -> dict[str, Any]:
         "unfinished": list(view.unfinished),
         "broke": found.broke,
     }
+
+
+def receivers(view: ClusterView) -> list[dict[str, Any]]:
+    """Returns the notification channels and the heartbeat, with their status."""
+    channels = {each.secret: each for each in view.spec.notifications.channels}
+    return [
+        {
+            "secret": each.secret,
+            "receives": channel.severity.value if channel else "heartbeat",
+            "stacks": list(channel.stacks) if channel else [],
+            "open_alerts": each.open_alerts,
+            "error": each.error,
+        }
+        for each in view.receivers
+        for channel in (channels.get(each.secret),)
+    ]

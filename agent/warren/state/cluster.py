@@ -15,6 +15,7 @@ from warren.model.image_tags import ImageTag
 from warren.model.imports import Import
 from warren.model.leases import Lease
 from warren.model.nodes import Node
+from warren.model.notifications import NotificationSettings, ReceiverStatus
 from warren.model.peerings import Peering
 from warren.model.pushed_images import PushedImage
 from warren.model.rankings import Ranking
@@ -91,9 +92,16 @@ class ClusterState(Cached):
     """The reasons why ingress nodes cannot serve something, by `route web.routes[0]` or `node
     w1`.
     """
+    receivers: Mapping[str, ReceiverStatus] = field(default_factory=dict)
+    """The notification receivers that have open alerts or fail, by the name of their secret."""
 
     audit: AuditLine | None = None
     """The latest audit trail entry. Each entry contains the digest of the previous one."""
+
+    @property
+    def notifications(self) -> NotificationSettings:
+        """The cluster's notification settings."""
+        return self.cluster.spec.notifications if self.cluster else NotificationSettings()
 
     def node_named(self, name: str) -> Node | None:
         """Returns the node with this name, if any. Names are unique."""

@@ -6,7 +6,7 @@ case the holder may have crashed midway, and the next holder would take down a s
 
 from datetime import datetime
 
-from warren.model.leases import Lease, LeaseClaim, LeaseView
+from warren.model.leases import MAINTENANCE, Lease, LeaseClaim, LeaseView
 from warren.model.nodes import Availability, NodeState
 from warren.state.cluster import ClusterState
 
@@ -32,6 +32,15 @@ def unrestored_nodes(state: ClusterState, lease: Lease) -> tuple[str, ...]:
         elif node.spec.availability is Availability.DRAIN:
             found.append(f"{node.spec.name} is drained")
     return tuple(sorted(found))
+
+
+def in_maintenance(state: ClusterState, now: datetime) -> frozenset[str]:
+    """Returns the IDs of the nodes that the current holder of the maintenance lease has drained."""
+    lease = state.leases.get(MAINTENANCE)
+    if lease is None or lease.expires_at <= now:
+        return frozenset()
+    nodes = filter(None, map(state.nodes.get, lease.nodes))
+    return frozenset(node.id for node in nodes if node.spec.availability is Availability.DRAIN)
 
 
 def explain(seen: LeaseView) -> str:

@@ -135,7 +135,7 @@ def users(state: ClusterState, kind: FileKind, name: str) -> tuple[str, ...]:
 
 
 def policy_users(state: ClusterState) -> Mapping[tuple[FileKind, str], tuple[str, ...]]:
-    """Returns the admission policies whose webhooks trust each config.
+    """Returns the admission policies and cluster settings that use each config or secret.
 
     They are not among the `users`, because the log of an earlier release may remove such a config.
     """
@@ -143,6 +143,8 @@ def policy_users(state: ClusterState) -> Mapping[tuple[FileKind, str], tuple[str
     for name, policy in sorted(state.admission_policies.items()):
         if (webhook := policy.spec.webhook) is not None and webhook.ca_config:
             found[FileKind.CONFIG, webhook.ca_config] += (f"admission policy {name}",)
+    for name in state.notifications.secrets:
+        found[FileKind.SECRET, name] += ("the cluster's notifications",)
     return dict(found)
 
 

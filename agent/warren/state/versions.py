@@ -41,6 +41,7 @@ from warren.model.imports import Import, ImportSpec
 from warren.model.jobs import Calendar, JobPolicy
 from warren.model.leases import Lease
 from warren.model.nodes import ImagePruning, Node, NodeDescription, NodeSpec, NodeStatus
+from warren.model.notifications import ReceiverStatus
 from warren.model.peerings import Peering
 from warren.model.provenance import ObjectKind, Provenance
 from warren.model.pushed_images import PushedImage
@@ -114,6 +115,7 @@ SINCE: dict[type, int] = {
     CustomResource: 6,
     CustomResourceSpec: 6,
     Nomination: 7,
+    ReceiverStatus: 7,
     ImageTag: 7,
 }
 """The version of each command and model type that was added after version 1."""
@@ -275,6 +277,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (NodeDescription, "reserved_ports"): 7,
     (NodeDescription, "protection"): 7,
     (ClusterSpec, "protect_nodes"): 7,
+    (ClusterSpec, "notifications"): 7,
     (Rollout, "lost_proxy"): 7,
     **{(Cluster, name): 7 for name in ("former_peers", "restored_at", "backups")},
     (ClusterSpec, "state_backup"): 7,

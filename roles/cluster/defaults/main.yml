@@ -38,6 +38,10 @@ warren_cluster_default_access: open
 # warren_cluster_protect_nodes: true
 # The target and schedule for off-site backups of the cluster's state. See docs/operate/scheduled-backups.md.
 warren_state_backup: {}
+# The notification channels and the heartbeat, and the URLs for their secrets, by name. Keep the URLs in Ansible
+# Vault. If unset, the cluster is left unchanged. See docs/monitor/notifications.md.
+# warren_notifications: {channels: [{secret: ops-chat}], heartbeat_secret: uptime}
+# warren_notification_urls: {ops-chat: "{{ vault_chat_url }}", uptime: "{{ vault_uptime_url }}"}
 # The port of the REST API and the dashboard on managers, such as 7442. 0 disables both.
 warren_gateway_port: 0
 # The networks of proxies in front of the ingress nodes. Their X-Forwarded headers are trusted.

@@ -126,6 +126,14 @@ argument_specs:
           docs/operate/scheduled-backups.md.
         type: raw
         default: {}
+      warren_notifications:
+        description: >-
+          The notification channels and the heartbeat, as in the option C(notifications) of
+          M(warren.core.warren_cluster). If unset, they are left unchanged.
+        type: raw
+      warren_notification_urls:
+        description: The URLs to store for C(warren_notifications), by the name of their secret.
+        type: raw
       warren_cluster_default_access:
         description: >-
           Which tasks may connect to a service without C(allow_from). V(open) allows all tasks, and V(closed)

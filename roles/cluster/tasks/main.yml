@@ -17,3 +17,6 @@
 
 - name: Configure the node and wait until it is ready
   ansible.builtin.include_tasks: ready.yml
+
+- name: Configure notifications
+  ansible.builtin.import_tasks: notifications.yml

@@ -60,6 +60,8 @@ COMMANDS = (
     ("access", "access", "manage user credentials"),
     ("token", "token", "manage REST API tokens"),
     ("ui", "ui", "open the dashboard in a browser"),
+    ("problems", "problems", "list everything that needs attention"),
+    ("notification", "notification", "manage notifications about problems"),
     ("events", "events", "show cluster events"),
     ("audit", "audit", "show the audit trail"),
     ("security", "security", "check the cluster for unsafe settings"),

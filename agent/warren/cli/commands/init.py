@@ -1,6 +1,7 @@
 """`warren init`: writes an inventory for some hosts, and runs site.yml on it."""
 
 import argparse
+import dataclasses
 import os
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
@@ -8,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import playbook_options
+from warren.model.errors import FailedPrecondition, WarrenError
 
 if TYPE_CHECKING:
     from warren.installer.installation import Installation, Outcome
@@ -24,13 +26,18 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         "--name", help="cluster and context name (default: the current one from init, or warren)"
     )
     playbook_options.add_host_options(parser)
+    parser.add_argument(
+        "--notify",
+        metavar="URL|@FILE",
+        help="send notifications about problems to this Apprise URL, and test it",
+    )
     playbook_options.add(parser, variables="add variables to the inventory")
 
 
 def init(options: Options) -> int:
     """Checks the hosts, writes the inventory, runs site.yml and selects the cluster's context."""
     from warren.cli.output.playbook_progress import PlaybookProgress
-    from warren.installer import installation, operations, variables
+    from warren.installer import installation, notifications, operations, variables
 
     work = installation.prepare(
         playbook_options.request(options, variables.parse(options.extra_vars)),
@@ -38,6 +45,8 @@ def init(options: Options) -> int:
         directory=options.inventory,
         operation=operations.Operation(),
     )
+    settings = {**work.inventory.settings, **work.request.variables}
+    url = "" if options.notify is None else notifications.read_url(options.notify, settings)
     login = playbook_options.login(options)
     try:
         with PlaybookProgress() as progress:
@@ -45,6 +54,9 @@ def init(options: Options) -> int:
     except KeyboardInterrupt:
         common.print_stderr("warren: interrupted; run the same command again to continue")
         raise
+    if url and _configure_notifications(work.name, url, options):
+        changes = {**outcome.changes, "Set up the notification channel": ["localhost"]}
+        outcome = dataclasses.replace(outcome, changes=changes)
     if options.output != "table":
         return common.show_data(options, _data(work, outcome, dry_run=options.dry_run))
     if options.dry_run:
@@ -54,9 +66,24 @@ def init(options: Options) -> int:
     return 0
 
 
-def _data(work: "Installation", outcome: "Outcome", *, dry_run: bool) -> Mapping[str, Any]:
-    import dataclasses
+def _configure_notifications(name: str, url: str, options: Options) -> bool:
+    """Returns True if the channel is new or has changed."""
+    from warren.client import contexts
+    from warren.client.client import connect
+    from warren.installer import notifications
 
+    if options.dry_run and not contexts.path_of(name).exists():
+        return True
+    try:
+        with connect(context=name) as client:
+            return notifications.configure(client, url, dry_run=options.dry_run)
+    except WarrenError as error:
+        raise FailedPrecondition(
+            f"cluster {name} is ready, but --notify failed: {error}"
+        ) from error
+
+
+def _data(work: "Installation", outcome: "Outcome", *, dry_run: bool) -> Mapping[str, Any]:
     return {
         "cluster": work.name,
         "dry_run": dry_run,

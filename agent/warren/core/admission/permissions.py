@@ -38,7 +38,7 @@ _NAMED_OBJECTS: Mapping[type, tuple[ObjectKind, str]] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Dependencies:
-    """The objects that a webhook or an exempt service depends on."""
+    """The objects that a webhook, an exempt service or the notifications depend on."""
 
     reason: str
     keys: frozenset[ObjectKey]
@@ -123,6 +123,10 @@ def _flatten(command: c.Command) -> Iterator[c.Command]:
 
 
 def _dependencies(state: ClusterState) -> Iterator[_Dependencies]:
+    if secrets := state.notifications.secrets:
+        keys = frozenset(ObjectKey(kind=ObjectKind.SECRET, name=name) for name in secrets)
+        reason = "the cluster's notifications depend on it"
+        yield _Dependencies(reason=reason, keys=keys, volumes=(), images=frozenset())
     for name, policy in sorted(state.admission_policies.items()):
         if (webhook := policy.spec.webhook) is not None:
             reason = f"the webhook of admission policy {name} depends on it"

@@ -8,6 +8,7 @@ from warren.core.problems.problem import Kind, Problem, Severity, Subject, expir
 from warren.model import accesses, cluster_warnings
 from warren.model.accesses import Access
 from warren.model.views import ClusterView, NodeView
+from warren.state import leases
 from warren.state.cluster import ClusterState
 
 CA_WARNING = timedelta(days=180)
@@ -38,25 +39,30 @@ class ManagerFacts:
 
 def find(state: ClusterState, facts: ManagerFacts, now: datetime) -> Iterator[Problem]:
     """Yields the problems of the control plane."""
-    yield from _cluster(facts, now)
+    maintained = leases.in_maintenance(state, now)
+    yield from _cluster(facts, now, in_maintenance=bool(maintained))
     yield from _this_manager(facts, now)
     for manager in facts.cluster.managers:
-        yield from _manager(manager, facts)
+        found = _manager(manager, facts)
+        yield from (each.expected_if(manager.node.id in maintained) for each in found)
     for access in accesses.without_replaced(state.accesses.values(), now):
         yield from _credential(access, now)
 
 
-def _cluster(facts: ManagerFacts, now: datetime) -> Iterator[Problem]:
+def _cluster(facts: ManagerFacts, now: datetime, *, in_maintenance: bool) -> Iterator[Problem]:
     view = facts.cluster
     cluster = Subject(Kind.CLUSTER, view.spec.name)
     if facts.leader_problem:
         yield cluster.critical(f"changes are not possible: {facts.leader_problem}")
     if view.store is not None and view.store.error:
         yield Subject(Kind.MANAGER, view.store.manager).critical(view.store.error)
-    if view.silence:
-        yield cluster.warning(view.silence)
-    yield from map(cluster.warning, cluster_warnings.of_control_plane(view))
-    yield from map(Subject(Kind.IMAGE).warning, view.image_warnings)
+    # A host that reboots takes its etcd member and its copies of images with it.
+    of_hosts = (
+        *map(cluster.warning, filter(None, [view.silence])),
+        *map(cluster.warning, cluster_warnings.of_control_plane(view)),
+        *map(Subject(Kind.IMAGE).warning, view.image_warnings),
+    )
+    yield from (each.expected_if(in_maintenance) for each in of_hosts)
     yield from map(Subject(Kind.IDENTITY).warning, view.identity_warnings)
     if view.ca_rotation is not None:
         yield cluster.info("the cluster CA is being rotated", view.ca_rotation.since)

@@ -13,6 +13,7 @@ from warren.model.features import Feature
 from warren.model.host_runtimes import AGE_MAX
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
 from warren.model.views import Departure
+from warren.state import leases
 from warren.state.cluster import ClusterState
 
 _DEPARTURES_NAMED = 3
@@ -20,14 +21,16 @@ _DEPARTURES_NAMED = 3
 
 def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
     """Yields the problems of all nodes."""
+    maintained = leases.in_maintenance(state, now)
     for node in state.nodes.values():
         subject = Subject(Kind.NODE, node.spec.name)
-        yield from _liveness(subject, node, now)
+        found = list(_liveness(subject, node, now))
         # The last reports of any other node may be out of date.
         if node.status.state is NodeState.READY:
-            yield from _health(state, subject, node)
-            yield from _runtime(subject, node, now)
-            yield from _dns_credentials(state, subject, node)
+            found += _health(state, subject, node)
+            found += _runtime(subject, node, now)
+            found += _dns_credentials(state, subject, node)
+        yield from (each.expected_if(node.id in maintained) for each in found)
         if node.spec.availability is Availability.DRAIN:
             yield subject.info(_drain_message(drain_status.remaining_tasks(state, node)))
 

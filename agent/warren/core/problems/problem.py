@@ -1,24 +1,16 @@
 """Defines a problem: one reason why an object needs an operator's attention."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import Enum
+
+from warren.model.problems import ProblemView
+from warren.model.problems import Severity as Severity
 
 GRACE = timedelta(minutes=2)
 """The time for which a change that has not finished counts as progress instead of a problem."""
 RECENT = timedelta(days=1)
 """The time for which a past failure is listed if nothing else would ever clear it."""
-
-
-class Severity(Enum):
-    """The urgency of a problem, most urgent first."""
-
-    CRITICAL = "critical"
-    """Something has failed or is unavailable."""
-    WARNING = "warning"
-    """Something is degraded, will fail later, or waits for an operator."""
-    INFO = "info"
-    """A change is in progress, and should finish by itself."""
 
 
 class Kind(Enum):
@@ -41,6 +33,7 @@ class Kind(Enum):
     IMAGE = "image"
     IDENTITY = "identity"
     CREDENTIAL = "credential"
+    NOTIFICATION = "notification"
     ADMISSION_POLICY = "admission_policy"
     RANKING = "ranking"
     CUSTOM_RESOURCE = "custom_resource"
@@ -57,6 +50,23 @@ class Problem:
     message: str
     since: datetime | None = None
     """The start of the problem, if the state records it."""
+    expected: bool = False
+    """True if a deployment or maintenance explains the problem, so that it is not notified."""
+
+    def expected_if(self, condition: bool) -> "Problem":
+        """Returns the problem, as an expected one if the condition holds."""
+        return replace(self, expected=True) if condition else self
+
+    @property
+    def view(self) -> ProblemView:
+        """The problem as the API returns it."""
+        return ProblemView(
+            severity=self.severity,
+            kind=self.kind.value,
+            name=self.name,
+            message=self.message,
+            since=self.since,
+        )
 
 
 @dataclass(frozen=True, slots=True)

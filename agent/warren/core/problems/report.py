@@ -14,6 +14,7 @@ from warren.core.problems import (
     federation,
     jobs,
     nodes,
+    notifications,
     routes,
     services,
     volumes,
@@ -38,6 +39,7 @@ def find(state: ClusterState, facts: ManagerFacts, now: datetime) -> tuple[Probl
         *routes.find(state, now),
         *federation.find(state, now),
         *extensions.find(state, now),
+        *notifications.find(state),
     )
     return tuple(sorted(dict.fromkeys(found), key=_order))
 

@@ -6,6 +6,7 @@ from datetime import datetime
 from warren.core.certificates import renewal, requirements
 from warren.core.certificates import views as certificate_views
 from warren.core.federation import sources
+from warren.core.problems import services
 from warren.core.problems.problem import Kind, Problem, Subject, expiry
 from warren.core.views import routes
 from warren.model.certificates import Certificate
@@ -30,7 +31,8 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
         subject = Subject(Kind.ROUTE, route.spec.name or route.id)
         for reason in route_reasons(state, route):
             if reason and reason != known:
-                yield subject.critical(f"{route.spec.host}{route.spec.path}: {reason}")
+                problem = subject.critical(f"{route.spec.host}{route.spec.path}: {reason}")
+                yield problem.expected_if(services.is_starting(state, route.spec.service, now))
 
 
 def _certificate(certificate: Certificate, reason: str, now: datetime) -> Problem | None:

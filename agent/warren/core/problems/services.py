@@ -5,13 +5,18 @@ from datetime import datetime
 
 from warren.core.placement import rankings
 from warren.core.problems.problem import GRACE, Kind, Problem, Severity, Subject
+from warren.core.rollouts import failures
 from warren.core.rollouts import views as rollout_views
 from warren.core.views import object_views
 from warren.model.rollouts import RolloutState
 from warren.model.services import Service
 from warren.model.tasks import Task, TaskState
 from warren.model.views import ServiceStatus
+from warren.state import leases
 from warren.state.cluster import ClusterState
+
+CRASH_LOOP_FAILURES = 3
+"""The number of failures in a row from which a task is listed even while it runs."""
 
 
 def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
@@ -27,12 +32,55 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
         if service.stopped and status.converged:
             continue
         if not status.converged:
-            yield from _unconverged(service, status, tasks, now)
+            is_expected = not status.failing and _is_changing(state, service, now)
+            found = _unconverged(service, status, tasks, now)
+            yield from (each.expected_if(is_expected) for each in found)
+        if not status.failing:
+            yield from _crash_loop(state, subject, tasks, now)
         yield from _rollout(state, service, tasks, now)
         yield from _autoscaler(subject, service)
         # A ranking is listed once, instead of for each service that follows it.
         of_ranking = rankings.service_warnings(state, service.spec)
-        yield from (subject.warning(each) for each in status.warnings if each not in of_ranking)
+        for each in (each for each in status.warnings if each not in of_ranking):
+            yield subject.warning(each).expected_if(_is_changing(state, service, now))
+
+
+def is_starting(state: ClusterState, name: str, now: datetime) -> bool:
+    """Returns True if the service has no ready task yet, and no reason to expect a failure."""
+    service, tasks = state.services.get(name), state.tasks_of(name)
+    if service is None or any(task.ready for task in tasks):
+        return False
+    status = object_views.service_status(state, service, tasks)
+    if status.converged or status.failing:
+        return False
+    found = _unconverged(service, status, tasks, now)
+    return _is_changing(state, service, now) or all(p.severity is Severity.INFO for p in found)
+
+
+def _is_changing(state: ClusterState, service: Service, now: datetime) -> bool:
+    """Returns True during a deployment, and while a node is drained for maintenance."""
+    rollout = service.live_rollout
+    return (
+        now - max(service.updated_at, service.started_at or service.updated_at) < GRACE
+        or (rollout is not None and rollout.state is RolloutState.RUNNING)
+        or bool(leases.in_maintenance(state, now))
+    )
+
+
+def _crash_loop(
+    state: ClusterState, subject: Subject, tasks: tuple[Task, ...], now: datetime
+) -> Iterator[Problem]:
+    """Yields a problem until the tasks that keep failing have outlasted their restart window."""
+    crashed = (task for task in tasks if task.status.failures >= CRASH_LOOP_FAILURES)
+    looping = [task for task in crashed if task.wanted and task.status.exit_code != 0]
+    if not looping:
+        return
+    # Many programs exit until their database is up. They soon run for longer than that took.
+    has_settled = all(now - t.status.since > t.status.since - t.created_at for t in looping)
+    is_total = len(looping) == sum(task.wanted for task in tasks) and not has_settled
+    severity = Severity.CRITICAL if is_total else Severity.WARNING
+    message = f"crash loop: {failures.explain(state, looping[0])}"
+    yield subject.problem(severity, message).expected_if(has_settled)
 
 
 def _unconverged(
@@ -68,9 +116,9 @@ def _rollout(
         progress += f" at {view.weight} % of the traffic"
     detail = view.waiting_for or rollout.reason
     severity = Severity.INFO if rollout.state is RolloutState.RUNNING else Severity.WARNING
-    yield subject.problem(
-        severity, f"{progress}: {detail}" if detail else progress, rollout.started_at
-    )
+    message = f"{progress}: {detail}" if detail else progress
+    is_expected = rollout.state is RolloutState.WAITING  # The user has asked to promote it.
+    yield subject.problem(severity, message, rollout.started_at).expected_if(is_expected)
 
 
 def _autoscaler(subject: Subject, service: Service) -> Iterator[Problem]:

@@ -6,6 +6,7 @@ from datetime import datetime
 from warren.core.plans import volumes
 from warren.core.problems.problem import RECENT, Kind, Problem, Severity, Subject
 from warren.model.volume_moves import MovePhase, VolumeMove
+from warren.state import leases
 from warren.state.cluster import ClusterState
 
 
@@ -13,6 +14,7 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
     """Yields the problems of all volumes."""
     if not state.volumes:  # The views cost time for each node, even without volumes.
         return
+    maintained = leases.in_maintenance(state, now)
     for view in volumes.views(state, {}):
         volume = view.volume
         subject = Subject(Kind.VOLUME, volume.spec.name)
@@ -22,7 +24,8 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
             yield subject.unfinished(view.trouble, volume.hold.since, now)
         elif view.trouble and not (volume.move is not None and volume.move.blocks_tasks):
             severity = Severity.CRITICAL if view.services or view.data_missing else Severity.WARNING
-            yield subject.problem(severity, view.trouble)
+            is_expected = volume.node_id in maintained and not view.data_missing
+            yield subject.problem(severity, view.trouble).expected_if(is_expected)
 
 
 def _move(subject: Subject, move: VolumeMove, now: datetime) -> Iterator[Problem]:

@@ -11,11 +11,13 @@ from warren.core.cluster import ca_rotation, capacity, identity_rotation, task_n
 from warren.core.cluster.failure_detector import Silence
 from warren.core.federation import credentials, link_settings
 from warren.core.images import views as image_views
-from warren.core.specs import merging, route_specs, service_mesh_specs
+from warren.core.specs import merging, notification_specs, route_specs, service_mesh_specs
 from warren.core.specs.merging import SpecEdit
 from warren.core.views import object_views
+from warren.manager import receivers
 from warren.manager.api import identities
 from warren.manager.api.members import QueryMember, members_of, query_unavailable
+from warren.manager.api.notifications import FindProblems, find_nothing
 from warren.manager.api.stores import store_view
 from warren.manager.api.writes import (
     Decide,
@@ -29,6 +31,7 @@ from warren.manager.context import ManagerContext, cluster_of
 from warren.model import manifest, port_spans
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition, InvalidInput
+from warren.model.notifications import NotificationSettings, ReceiverStatus, ReceiverView
 from warren.model.services import Protocol
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutClusterSpec
@@ -45,6 +48,7 @@ MUTABLE_FIELDS = (
     "acme",
     "trusted_proxies",
     "ingress",
+    "notifications",
     "gateway_port",
     "extra_task_networks",
     "identity_lifetime",
@@ -70,9 +74,11 @@ class ClusterApi:
         ca_followed: Callable[[], ca_rotation.AckedSteps] = dict,
         silence: Callable[[], Silence] = Silence,
         identity_reports: Callable[[], identity_rotation.Reports] = dict,
+        find_problems: FindProblems = find_nothing,
     ) -> None:
         self._context = context
         self._silence = silence
+        self._find_problems = find_problems
         self._identity_reports = identity_reports
         self._ca_followed = ca_followed
         self._query_member = query_member
@@ -95,6 +101,11 @@ class ClusterApi:
             networks=networks,
             network_warnings=(*capacity.warnings(networks), *task_networks.warnings(state)),
             image_warnings=image_views.warnings(state),
+            receivers=tuple(
+                ReceiverView(secret=name, open_alerts=len(status.alerts), error=status.error)
+                for name in state.notifications.secrets
+                for status in (state.receivers.get(name, ReceiverStatus()),)
+            ),
             ca_rotation=ca_rotation.view(state, self._ca_followed()),
             ca_peerings_left=credentials.outdated_peers(state),
             commands_version=self._context.store.commands_version,
@@ -143,16 +154,44 @@ class ClusterApi:
             edit = SpecEdit(before=cluster.spec, after=after, version=cluster.version)
             expected = request.expected_version or cluster.version
             put = PutClusterSpec(spec=after, expected_version=expected)
+            warnings: list[str] = []
+
+            async def verify() -> None:
+                if after.notifications != state.notifications:
+                    warnings[:] = await self._verify_notifications(state, after.notifications)
+
             return WriteIntent(
                 command=put if edit.needed else None,
                 version=edit.version,
                 respond=lambda changed, _: warren_pb2.ApplyClusterResponse(
-                    **edit_fields(edit, changed=changed)
+                    **edit_fields(edit, changed=changed), warnings=warnings
                 ),
+                verify=verify,
                 summary="cluster settings changed",
             )
 
         return decide
+
+    async def _verify_notifications(
+        self, state: ClusterState, after: NotificationSettings
+    ) -> list[str]:
+        """Checks the URLs of new receivers, and returns the problems that new channels will get."""
+        from warren.core.notifications import messages
+
+        notification_specs.check(after)
+        before = state.notifications
+        swapped = {before.heartbeat_secret} ^ {after.heartbeat_secret}
+        new = [name for name in after.secrets if name not in before.secrets or name in swapped]
+        urls = {name: receivers.url_of(self._context, state, name) for name in new}
+        await receivers.check_urls(self._context, after, urls)
+        channels = [each for each in after.channels if each.secret in new]
+        problems = await self._find_problems() if channels else ()
+        return [
+            f"channel {channel.secret} will be sent {messages.line(problem)}"
+            for channel in channels
+            for problem in problems
+            if not problem.expected and messages.accepts(state, channel, problem)
+        ]
 
 
 def _check_gateway_port(state: ClusterState, after: ClusterSpec) -> None:

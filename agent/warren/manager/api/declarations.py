@@ -195,6 +195,7 @@ class DeclarationsApi:
                 shares_room,
             ),
             summary=_summary(command),
+            verify=lambda: _verify(intents),
             during_commit=lambda: _during_commit([] if shares_room else intents),
             add_warnings=_DeclarationResult.with_warnings,
         )
@@ -297,6 +298,12 @@ def check_section_size(name: str, items: int, items_max: int) -> None:
     if items > items_max:
         message = f"has more than {items_max:,} items; split the declaration"
         raise InvalidInput(message, path=name)
+
+
+async def _verify(intents: list[WriteIntent[Any]]) -> None:
+    for each in intents:
+        if each.needed:
+            await each.verify()
 
 
 async def _during_commit(intents: list[WriteIntent[Any]]) -> None:

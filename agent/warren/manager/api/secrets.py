@@ -5,20 +5,25 @@ the services that follow the secret, in the same command.
 """
 
 from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
 
 from warren.api import convert, warren_pb2
 from warren.core.plans import secrets
 from warren.core.specs import route_secrets, shared_files
 from warren.core.specs.merging import SpecEdit
+from warren.manager import receivers
 from warren.manager.api import versioned_files
 from warren.manager.api.kind_api import KindApi
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import cluster_of, ensure_secret_keys
 from warren.model import kinds
+from warren.model.errors import FailedPrecondition
 from warren.model.secrets import FileKind, SecretSpec, SecretVersion, VersionedSecret
 from warren.model.views import SecretApplied
 from warren.state import references
+from warren.state.apply.secrets import in_use_message
 from warren.state.cluster import ClusterState
 from warren.state.commands import PutSecret
 from warren.store import encryption
@@ -61,9 +66,12 @@ class SecretsApi(KindApi):
                 value=self._encrypted_version(state, stored, after.name, value),
                 **versioned_files.put_fields(self._context, edit, options),
             )
-            return versioned_files.intent(
+            intent = versioned_files.intent(
                 state, edit, command, lambda _, fields: SecretApplied(**fields)
             )
+            urls = {after.name: value} if value and command.value is not None else {}
+            verify = partial(receivers.check_urls, self._context, state.notifications, urls)
+            return replace(intent, verify=verify)
 
         return decide
 
@@ -79,6 +87,11 @@ class SecretsApi(KindApi):
         opened = self._context.keyring.require_opened(cluster.id, keys)
         newest = stored.newest if stored is not None and stored.versions else None
         return encryption.SecretCipher(cluster.id, opened).successor(newest, name, value, now)
+
+    def plan_removal(self, state: ClusterState, name: str) -> tuple[str, ...]:
+        if users := references.policy_users(state).get((FileKind.SECRET, name)):
+            raise FailedPrecondition(in_use_message(FileKind.SECRET, name, users))
+        return super().plan_removal(state, name)
 
     def viewer(self, state: ClusterState) -> Callable[[str], object]:
         uses = references.uses(state)

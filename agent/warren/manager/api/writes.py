@@ -85,6 +85,8 @@ class WriteIntent(Generic[A]):
     """Builds the response from whether the call changed anything, and the resulting version."""
     summary: str
     """The line for the manager's log, such as `service web created`, or empty for none."""
+    verify: Callable[[], Awaitable[None]] = _noop
+    """The part of the validation that must wait for a program. It also runs in a dry run."""
     prepare: Callable[[], Awaitable[None]] = _noop
     """The work that must finish before the command is committed."""
     during_commit: Callable[[], Awaitable[object]] = _noop
@@ -285,6 +287,8 @@ async def _decide_on(write: _Write[A], state: ClusterState) -> WriteIntent[A]:
         if DEPLOYER in options.caller.roles:
             checked = permissions.without_rules(command) if options.tries_policies else command
             permissions.check_deployer(context.store.state, checked, options.caller.name)
+        if earlier is None:
+            await intent.verify()
         if subjects.is_evaluated(command):
             found = await write.admission.evaluate(state, command, webhooks=earlier is None)
             # The log already has the outcome of an earlier attempt, so nothing can deny it.

@@ -192,6 +192,7 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _delete("/accesses/{access}", "RevokeAccess"),
     _post("/tokens", "CreateToken"),
     _get("/leases", "ListLeases"),
+    _post("/notifications/{secret}/test", "TestNotification"),
 )
 
 EXCLUDED_METHODS: Mapping[str, str] = {
@@ -219,6 +220,7 @@ EXCLUDED_METHODS: Mapping[str, str] = {
     "UploadBlob": "it streams in both directions",
     "PushImage": "it needs UploadBlob; `warren image push` calls both",
     "ResolveImage": "it is a step of deploying Compose files, which only clients read",
+    "ListProblems": "/problems serves them in pages, with their counts",
     "ReadAudit": "/audit serves the same files in pages, newest first",
     "Backup": "it contains every secret unencrypted; `warren backup` encrypts it",
 }

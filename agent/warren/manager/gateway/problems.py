@@ -6,34 +6,27 @@ Every open overview requests it after each change, so concurrent requests share 
 import asyncio
 import time
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
 from starlette.requests import Request
 from starlette.responses import Response
 
-from warren.api import convert, methods, warren_pb2
-from warren.bootstrap import node_files
+from warren.api import methods
 from warren.core.problems import report
 from warren.core.problems.control_plane import ManagerFacts
 from warren.core.problems.problem import Problem, Severity
-from warren.manager import time_slices
+from warren.manager import problem_facts, time_slices
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import cluster_of
 from warren.manager.gateway import lists
 from warren.manager.gateway.error_responses import json_response
 from warren.manager.gateway.rest import RestHandlers
-from warren.model import units
-from warren.model.errors import DeadlineExceeded, Unavailable
-from warren.model.views import ClusterView
-from warren.pki import certificates
+from warren.reports import problem_reports
 from warren.state.cluster import ClusterState
 
 MAX_AGE = 3.0
 """The seconds for which a result is reused. Time passes, and managers fail, without a new index."""
-LEADER_TIMEOUT = 3.0
-"""The seconds that the leader has to report on the managers."""
 PAUSE_FACTOR, PAUSE_MAX = 3, 1.0
 """The pause between two computations, as a multiple of their CPU time, and its limit in seconds.
 
@@ -91,7 +84,7 @@ class ProblemList:
             or latest.status != status
             or time.monotonic() - latest.facts_at > MAX_AGE
         ):
-            facts = await self._facts(caller)
+            facts = await problem_facts.gather(context, self._calls.router.handle, caller)
             facts_at = time.monotonic()
         elif latest.index < index:
             facts, facts_at = latest.facts, latest.facts_at
@@ -107,34 +100,6 @@ class ProblemList:
             index=state.index, problems=problems, facts=facts, facts_at=facts_at, status=status
         )
 
-    async def _facts(self, caller: ApiCaller) -> ManagerFacts:
-        context, state = self._context, self._context.store.state
-        facts = ManagerFacts(
-            name=context.membership.name,
-            cluster=await self._cluster(warren_pb2.GetClusterRequest(stale=True), caller),
-            store_error=context.store.status.trouble,
-            is_locked=context.keyring.is_locked(state.secret_keys),
-            ca_expires_at=certificates.valid_until(cluster_of(state).ca_certificate),
-            certificate_expires_at=certificates.read_expiry(
-                node_files.pki_path(context.config) / "node.crt"
-            ),
-        )
-        if not context.has_leader():
-            return replace(facts, leader_problem=context.no_leader_reason())
-        try:
-            view = await self._cluster(warren_pb2.GetClusterRequest(members=True), caller)
-        except (Unavailable, DeadlineExceeded) as error:
-            return replace(facts, leader_problem=str(error))
-        return replace(facts, cluster=view)
-
-    async def _cluster(
-        self, request: warren_pb2.GetClusterRequest, caller: ApiCaller
-    ) -> ClusterView:
-        answer = await self._calls.router.handle(
-            methods.control("GetCluster"), request.SerializeToString(), caller, LEADER_TIMEOUT
-        )
-        return convert.from_message(warren_pb2.ClusterView.FromString(answer), ClusterView)
-
 
 def _find_timed(
     state: ClusterState, facts: ManagerFacts, now: datetime
@@ -146,10 +111,4 @@ def _find_timed(
 
 def to_plain(problem: Problem) -> dict[str, Any]:
     """Returns a problem as plain data."""
-    return {
-        "severity": problem.severity.value,
-        "kind": problem.kind.value,
-        "name": problem.name,
-        "message": problem.message,
-        "since": units.format_time(problem.since) if problem.since is not None else None,
-    }
+    return problem_reports.report(problem.view)

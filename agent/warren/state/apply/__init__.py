@@ -204,6 +204,8 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
             return custom_resources.change(state, command)
         case c.SetEdgeProblems():
             return replace(state, edge_problems=command.problems)
+        case c.SetReceiverStatus():
+            return cluster.set_receiver_status(state, command)
         case c.PutCertificate():
             return certificates.put(state, command)
         case c.ForgetCertificate():

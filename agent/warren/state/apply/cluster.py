@@ -1,9 +1,11 @@
 """Applies the commands that change the cluster record: its settings and its CA."""
 
+from warren.model.notifications import ReceiverStatus
 from warren.model.records import replace
 from warren.state import commands as c
 from warren.state.apply import nodes
 from warren.state.cluster import ClusterState
+from warren.state.commands import SetReceiverStatus
 from warren.state.rejections import Rejection, expect_version
 
 
@@ -50,3 +52,11 @@ def set_identity_ca(state: ClusterState, command: c.SetIdentityCa) -> ClusterSta
     if command.ca.step != step + 1:
         raise Rejection("Conflict", "the identity CA was changed concurrently")
     return replace(state, cluster=replace(cluster, identity_ca=command.ca))
+
+
+def set_receiver_status(state: ClusterState, command: SetReceiverStatus) -> ClusterState:
+    """Stores what a notification receiver has been told. An empty status is deleted."""
+    receivers = {**state.receivers, command.secret: command.status}
+    if command.status == ReceiverStatus():
+        del receivers[command.secret]
+    return replace(state, receivers=receivers)

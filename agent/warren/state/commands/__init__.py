@@ -76,6 +76,7 @@ from warren.state.commands.nodes import SetNodeDescription as SetNodeDescription
 from warren.state.commands.nodes import SetNodePublicKey as SetNodePublicKey
 from warren.state.commands.nodes import SetNodeSeenAddress as SetNodeSeenAddress
 from warren.state.commands.nodes import SetNodeStatus as SetNodeStatus
+from warren.state.commands.notifications import SetReceiverStatus as SetReceiverStatus
 from warren.state.commands.peerings import AcceptInvitation as AcceptInvitation
 from warren.state.commands.peerings import ForgetPeer as ForgetPeer
 from warren.state.commands.peerings import PutInvitation as PutInvitation
@@ -273,6 +274,7 @@ Command = (
     | ForgetCertificate
     | RenameNode
     | SetEdgeProblems
+    | SetReceiverStatus
     | SetNodeConditions
     | ScaleService
     | SetAutoscaleProblem

@@ -30,6 +30,9 @@ export function Cluster() {
       ${data.store.etcd && html`<${Etcd} etcd=${data.store.etcd} />`}
       <${ReadSection} title="Leases" read=${leases} show=${({items}) => html`<${Table} label="Leases" rows=${items}
         columns=${LEASE_COLUMNS} keyOf=${each => each.name} empty="No playbook or controller holds a lease." />`} />
+      <${Section} title="Notifications">
+        <${Table} label="Notifications" rows=${data.receivers} columns=${RECEIVER_COLUMNS} keyOf=${each => each.secret}
+          empty="Nobody is notified of problems. Add a channel with warren notification add." /><//>
       <${ReadSection} title="CA and keys" read=${keys}
         show=${found => html`<${Facts} of=${keyFacts(data, found)} />`} />
       <${Backups} of=${data.state_backups} runs=${data.state_backups?.runs || []} />
@@ -96,6 +99,14 @@ const LEASE_COLUMNS = [
   ["Holder", each => html`${each.holder}<${Reasons} of=${[each.reason, each.job]} />`],
   ["Taken", each => html`<${Time} at=${each.taken_at} />`],
   ["Expiry", each => distance(each.expires_at)],
+];
+
+const RECEIVER_COLUMNS = [
+  ["Secret", each => html`<${Link} kind="secret" name=${each.secret} />`],
+  ["Receives", each => [each.receives, each.stacks.join(", ")].filter(Boolean).join(" of ")],
+  ["State", each => each.error ? html`<${State} of="failing" as="bad" /><${Reasons} of=${[each.error]} />`
+    : html`<${State} of="no errors" as="good" />`],
+  ["Open alerts", each => each.receives === "heartbeat" ? "" : String(each.open_alerts)],
 ];
 
 function keyFacts({ca_rotation: rotation, ...cluster}, keys) {

@@ -10,7 +10,8 @@ import {Pagination, Search, Section} from "./lists.js";
 const ROWS = 20;
 const SEVERITY_CLASSES = {critical: "bad", warning: "busy", info: "still"};
 // The pages of the kinds whose problems are not explained on the page of one object.
-const PAGES = {cluster: "/cluster", manager: "/cluster", identity: "/identities", credential: "/access", image: "/images"};
+const PAGES = {cluster: "/cluster", manager: "/cluster", identity: "/identities", credential: "/access", image: "/images",
+  notification: "/cluster"};
 
 // Any change can cause a problem, and so can the passing of time.
 export function useProblems() {

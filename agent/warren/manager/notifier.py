@@ -1,0 +1,126 @@
+"""Sends the changes of the list of problems to the notification channels, and the heartbeat.
+
+The leader records what a channel has been told after each delivery, so its successor repeats at
+most one message and loses none. A manager without a leader cannot write, so it reports only that it
+has none. `core/notifications/` makes the decisions.
+"""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import replace
+from datetime import datetime, timedelta
+
+from warren.core.notifications import messages, sightings
+from warren.core.notifications.messages import Message
+from warren.core.notifications.sightings import Sightings, Timing
+from warren.core.problems.problem import Kind, Problem, Subject
+from warren.manager import receivers
+from warren.manager.context import ManagerContext, cluster_of
+from warren.model.backoff import Backoff
+from warren.model.errors import WarrenError
+from warren.model.notifications import ReceiverStatus
+from warren.state.cluster import ClusterState
+from warren.state.commands import SetReceiverStatus
+from warren.store.watch import wait_until
+
+logger = logging.getLogger(__name__)
+
+HEARTBEAT_INTERVAL = timedelta(minutes=1)
+_NO_STATUS = ReceiverStatus()
+
+FindProblems = Callable[[], Awaitable[Sequence[Problem]]]
+
+
+class Notifier:
+    """Watches the problems. A slow receiver delays neither this loop nor the other receivers."""
+
+    def __init__(self, context: ManagerContext, find_problems: FindProblems | None) -> None:
+        """Takes the source of the leader's problems, or None to watch for a missing leader."""
+        self._context = context
+        self._find_problems = find_problems
+        self._sightings = Sightings(started_at=context.now())
+        self._told: dict[str, ReceiverStatus] = {}
+        """The statuses that are newer than the stored ones, so a failed write repeats nothing."""
+        self._deliveries: dict[str, asyncio.Task[None]] = {}
+        self._backoffs: dict[str, Backoff] = {}
+        self._not_before: dict[str, datetime] = {}
+
+    async def run(self) -> None:
+        """Runs until canceled."""
+        store = self._context.store
+        async with asyncio.TaskGroup() as group:
+            while True:
+                await wait_until(lambda: receivers.exist(store.state), store.changes)
+                try:
+                    await self.check(group)
+                except WarrenError as error:
+                    logger.warning("cannot check for notifications: %s", error)
+                except Exception:  # This must not stop the manager. The heartbeat stops instead.
+                    logger.exception("cannot check for notifications")
+                timing = Timing(store.state.notifications.effective_delay)
+                await asyncio.sleep(timing.interval.total_seconds())
+
+    async def check(self, group: asyncio.TaskGroup) -> None:
+        """Looks at the problems once, and starts the deliveries that are due."""
+        now, problems = self._context.now(), await self._problems()
+        state = self._context.store.state
+        settings, is_leader = state.notifications, self._find_problems is not None
+        timing = Timing(settings.effective_delay)
+        self._sightings = sightings.observe(self._sightings, problems, timing, now)
+        for channel in (each for each in settings.channels if self._is_idle(each.secret, now)):
+            name = channel.secret
+            if found := messages.due(state, channel, self._status(name), self._sightings, now):
+                self._deliveries[name] = group.create_task(self._deliver(state, name, found))
+        name = settings.heartbeat_secret
+        # The heartbeat of a restored copy would hide an outage of the original.
+        if is_leader and name and not cluster_of(state).restored_at and self._is_idle(name, now):
+            self._not_before[name] = now + HEARTBEAT_INTERVAL - timing.interval / 2
+            self._deliveries[name] = group.create_task(self._deliver(state, name, None))
+        for name in {*self._told, *state.receivers}:
+            if name not in settings.secrets:
+                self._told[name] = _NO_STATUS
+            await self._record(name)
+
+    async def _problems(self) -> Sequence[Problem]:
+        context = self._context
+        if self._find_problems is not None:
+            state = await context.store.barrier()  # A leader without a quorum must stay silent.
+            return await self._find_problems() if state.notifications.channels else ()
+        if context.has_leader():
+            return ()
+        message = f"changes are not possible: {context.no_leader_reason()}"
+        return (Subject(Kind.MANAGER, context.membership.name).critical(message),)
+
+    def _status(self, secret: str) -> ReceiverStatus:
+        stored = self._context.store.state.receivers if self._find_problems else {}
+        return self._told.get(secret) or stored.get(secret, _NO_STATUS)
+
+    def _is_idle(self, secret: str, now: datetime) -> bool:
+        delivery, at = self._deliveries.get(secret), self._not_before.get(secret, now)
+        # A longer wait means that the clock was set back.
+        return (delivery is None or delivery.done()) and not now < at < now + 2 * HEARTBEAT_INTERVAL
+
+    async def _deliver(self, state: ClusterState, secret: str, message: Message | None) -> None:
+        """Sends the message, or the heartbeat if there is none."""
+        error = await receivers.deliver(self._context, state, secret, message)
+        before, now = self._status(secret), self._context.now()
+        interval = Timing(state.notifications.effective_delay).interval
+        backoff = self._backoffs.pop(secret, Backoff(first=interval / 2, longest=5 * interval))
+        if error:
+            logger.warning("cannot deliver to the receiver in secret %s: %s", secret, error)
+            since = before.failing_since or now
+            self._told[secret] = replace(before, error=error, failing_since=since)
+            self._backoffs[secret] = backoff.failed()
+            self._not_before[secret] = now + backoff.failed().length
+        else:
+            self._told[secret] = ReceiverStatus(alerts=message.alerts if message else ())
+        await self._record(secret)
+
+    async def _record(self, secret: str) -> None:
+        store, status = self._context.store, self._status(secret)
+        if self._find_problems and status != store.state.receivers.get(secret, _NO_STATUS):
+            try:
+                await store.commit(SetReceiverStatus(secret=secret, status=status))
+            except WarrenError as error:
+                logger.warning("cannot record what was sent to %s: %s", secret, error)
