@@ -65,9 +65,10 @@ path:
 from typing import Any
 
 from ansible_collections.warren.core.plugins.module_utils import imports
-from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, run
+from ansible_collections.warren.core.plugins.module_utils.api.warren import WarrenModule, fail, run
 
 try:
+    from warren.model.errors import FailedPrecondition
     from warren.reports import problem_reports
 except ImportError as error:
     imports.failed(error)
@@ -84,12 +85,12 @@ def read(module: WarrenModule) -> dict[str, Any]:
     """Returns the problems, as a failure if one is urgent enough."""
     with module.client() as client:
         found = client.list_problems()
-    result = {"changed": False, "problems": [problem_reports.report(each) for each in found]}
+    problems = [problem_reports.report(each) for each in found]
     if failing := problem_reports.failing(found, module.params["fail_on"]):
         first, more = failing[0], f" (and {len(failing) - 1} more)" if failing[1:] else ""
-        message = f"{first.kind} {first.name}: {first.message}{more}"
-        result |= {"failed": True, "error": "FailedPrecondition", "msg": message}
-    return result
+        error = FailedPrecondition(f"{first.kind} {first.name}: {first.message}{more}")
+        fail(module, error, problems=problems)
+    return {"changed": False, "problems": problems}
 
 
 if __name__ == "__main__":

@@ -38,7 +38,7 @@ def configure(client: Client, url: str, *, dry_run: bool) -> bool:
     settings = client.get_cluster().spec.notifications
     if SECRET not in settings.secrets:
         settings = settings.with_channel(NotificationChannel(secret=SECRET))
-    sections = {
+    sections: declarations.Sections = {
         "secrets": [{"name": SECRET, "value": url}],
         "cluster": [{"notifications": manifest.to_dict(settings)}],
     }
