@@ -21,6 +21,8 @@ from aiosmtpd.smtp import AuthResult
 from tests.harness import certificate_files
 
 TOKEN = "t0ken-of-the-receiver"
+HTTP_PORT, MAIL_PORT, PROXY_PORT = 5470, 5471, 5472
+"""The ports for a fleet, whose hosts can reach only 5000 to 5999 on this machine."""
 
 
 @dataclass(frozen=True)
@@ -72,7 +74,9 @@ def _ca() -> certificate_files.Pair:
 
 
 @contextmanager
-def http_receiver(host: str = "127.0.0.1", *, tls: bool = False) -> Iterator[Receiver]:
+def http_receiver(
+    host: str = "127.0.0.1", port: int = 0, *, tls: bool = False
+) -> Iterator[Receiver]:
     """Runs a server for `json://` URLs and heartbeats. It records CONNECT, and refuses it."""
     receiver, closed = Receiver(), threading.Event()
 
@@ -96,7 +100,7 @@ def http_receiver(host: str = "127.0.0.1", *, tls: bool = False) -> Iterator[Rec
         def log_message(self, *_: Any) -> None:
             pass
 
-    with ThreadingHTTPServer((host, 0), Handler) as server:
+    with ThreadingHTTPServer((host, port), Handler) as server:
         if tls:
             server.socket = _server_context(host).wrap_socket(server.socket, server_side=True)
         receiver.address = f"{host}:{server.server_port}"
@@ -109,9 +113,9 @@ def http_receiver(host: str = "127.0.0.1", *, tls: bool = False) -> Iterator[Rec
 
 
 @contextmanager
-def mail_receiver(host: str = "127.0.0.1") -> Iterator[Receiver]:
+def mail_receiver(host: str = "127.0.0.1", port: int = 0) -> Iterator[Receiver]:
     """Runs a mail server that requires STARTTLS, and `TOKEN` as the password."""
-    with socket.create_server((host, 0)) as free:
+    with socket.create_server((host, port)) as free:
         port = free.getsockname()[1]
     receiver = Receiver(f"{host}:{port}")
 

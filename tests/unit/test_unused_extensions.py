@@ -4,7 +4,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-LIBRARIES = ("cel_expr_python", "jsonschema_rs", "warren.sdk")
+LIBRARIES = ("apprise", "warren.manager.notifier", "cel_expr_python", "jsonschema_rs", "warren.sdk")
 PROGRAM = """
 import asyncio, importlib, pkgutil, sys
 

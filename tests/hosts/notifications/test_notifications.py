@@ -11,17 +11,18 @@ import pytest
 
 from tests.harness import receivers
 from tests.harness.cluster import Cluster
-from tests.harness.receivers import TOKEN
+from tests.harness.receivers import HTTP_PORT, MAIL_PORT, PROXY_PORT, TOKEN
 from tests.harness.waiting import wait_until
 
-pytestmark = pytest.mark.fleet
+pytestmark = [
+    pytest.mark.fleet,
+    pytest.mark.filterwarnings("ignore:Session.login_data:DeprecationWarning"),  # It is aiosmtpd's.
+]
 
 CLUSTER = Cluster(
     name="notify",
-    variables={
-        "warren_cluster_node_down_after": "15s",
-        "warren_runtime": "{{ 'portable' if inventory_hostname == 'm3' else 'system' }}",
-    },
+    other_releases={"m3": "foreign"},
+    variables={"warren_cluster_node_down_after": "15s"},
     groups={"warren_edges": ("m1", "m2", "m3")},
 )
 SETTINGS = {
@@ -29,6 +30,11 @@ SETTINGS = {
     "heartbeat_secret": "uptime",
     "delay": "6s",
 }
+TRUST = """
+for file in /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt; do
+  [ ! -e $file ] || cat /usr/local/share/ca-certificates/receivers.crt >> $file
+done
+"""
 SECONDS = 240
 
 
@@ -36,15 +42,13 @@ SECONDS = 240
 def servers():
     with ExitStack() as stack:
         stack.enter_context(CLUSTER.installed())
-        web = stack.enter_context(receivers.http_receiver(CLUSTER.gateway, tls=True))
-        mail = stack.enter_context(receivers.mail_receiver(CLUSTER.gateway))
+        web = stack.enter_context(receivers.http_receiver(CLUSTER.gateway, HTTP_PORT, tls=True))
+        mail = stack.enter_context(receivers.mail_receiver(CLUSTER.gateway, MAIL_PORT))
         for host in CLUSTER.hosts:
             path = CLUSTER.root(host) / "usr/local/share/ca-certificates/receivers.crt"
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(receivers.authority())
-            CLUSTER.ssh(host, "update-ca-certificates")
-        urls = {"chat": web.url("jsons"), "mail": mail.mail_url(), "uptime": web.url("https", "up")}
-        CLUSTER.set_variables({"warren_notifications": SETTINGS, "warren_notification_urls": urls})
+            CLUSTER.ssh(host, TRUST)
         yield web, mail
 
 
@@ -84,7 +88,20 @@ def hello(name, tag=1, **more):
     return {"name": name, "image": f"{CLUSTER.registry}/hello:{tag}", **more}
 
 
+def test_init_sets_up_a_channel_and_tests_it(web):
+    init = ("init", "--inventory", CLUSTER.inventory, "--notify", web.url("jsons"))
+
+    printed = CLUSTER.warren(*init)
+
+    assert "notify: test message" in [each.title for each in web.under()]
+    assert TOKEN not in printed + (CLUSTER.inventory / "group_vars/all.yml").read_text()
+    CLUSTER.warren("notification", "rm", "notifications")
+
+
 def test_site_sets_up_the_receivers_once_and_not_in_check_mode(web, servers):
+    mail = servers[1].mail_url()
+    urls = {"chat": web.url("jsons"), "mail": mail, "uptime": web.url("https", "up")}
+    CLUSTER.set_variables({"warren_notifications": SETTINGS, "warren_notification_urls": urls})
     checked = CLUSTER.play("site.yml", "--tags=cluster", "--check", "--diff")
     assert CLUSTER.warren_json("notification", "ls") == []
 
@@ -116,7 +133,7 @@ def test_deployments_and_upgrades_send_nothing(web):
     CLUSTER.set_variables({"warren_agent_config": {"log_level": "debug"}})
     CLUSTER.play("upgrade.yml")
     after = [CLUSTER.ssh(host, started) for host in CLUSTER.hosts]
-    CLUSTER.play("upgrade-os.yml", upgrade_os_reboot="always")
+    CLUSTER.play("upgrade-os.yml", "--limit=m1,m2", upgrade_os_reboot="always")
     wait_for_heartbeat(web)
 
     assert all(one != other for one, other in zip(before, after, strict=True))
@@ -177,7 +194,7 @@ def test_a_portable_manager_without_a_quorum_reports_it_and_the_heartbeat_stops(
 
 def test_the_manager_uses_its_proxy(web):
     drop_in = "/run/systemd/system/warren-manager.service.d"
-    with receivers.http_receiver(CLUSTER.gateway) as proxy:
+    with receivers.http_receiver(CLUSTER.gateway, PROXY_PORT) as proxy:
         for host in CLUSTER.hosts:
             CLUSTER.ssh(
                 host,

@@ -48,6 +48,7 @@ CHANGED = {
         "access_log": True,
         "error_pages": {"404": "<h1>Not here</h1>"},
     },
+    "warren_notifications": {"channels": [], "heartbeat_secret": "", "delay": "2m"},
     "warren_acme_email": "admin@web.example",
     "warren_acme_directory": f"https://{SUBNET[1]}:5443/directory",
     "warren_acme_ca": certificates.create_ca("acme", "acme", datetime.now(UTC)).certificate,
@@ -63,7 +64,7 @@ def as_variables(settings: dict[str, Any]) -> dict[str, Any]:
     """Names the settings of a cluster as the inventory does."""
     acme = dict(settings["acme"])
     zones = acme.pop("dns_zones")
-    without_prefix = ("gateway_port", "trusted_proxies")
+    without_prefix = ("gateway_port", "notifications", "trusted_proxies")
     return {
         f"warren_{name}" if name in without_prefix else f"warren_cluster_{name}": value
         for name, value in settings.items()

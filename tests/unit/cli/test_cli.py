@@ -567,6 +567,8 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "access",
                 "token",
                 "ui",
+                "problems",
+                "notification",
                 "events",
                 "audit",
                 "security",

@@ -1,4 +1,4 @@
-"""Tests the delivery of notifications with Apprise, to a real HTTP server and a real mail server."""
+"""Tests the delivery of notifications with Apprise, to real HTTP and mail servers."""
 
 import socket
 import sys

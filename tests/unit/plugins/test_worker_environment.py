@@ -45,7 +45,14 @@ def wheels(tmp_path):
 
 
 def test_the_agent_lists_the_libraries_of_managers():
-    assert bundle_wheels.manager_packages(ROOT / "agent") == ["cel-expr-python", "jsonschema-rs"]
+    assert bundle_wheels.manager_packages(ROOT / "agent") == [
+        "cel-expr-python",
+        "jsonschema-rs",
+        "apprise",
+        "markdown",
+        "oauthlib",
+        "requests-oauthlib",
+    ]
 
 
 def test_a_promotion_adds_the_libraries_and_a_demotion_keeps_them(tmp_path, wheels, monkeypatch):

@@ -199,6 +199,7 @@ BY_THE_CLUSTER = {
     "SetCustomResourceStatus",
     "SetDialerCredential",
     "SetEdgeProblems",
+    "SetReceiverStatus",
     "SetExportNumbers",
     "SetFileImport",
     "SetHeldPorts",

@@ -18,7 +18,8 @@ from typing import Any
 
 from warren.drivers.outbound import http_requests
 
-HEARTBEAT_TIMEOUT_SECONDS = 10
+TIMEOUT_SECONDS = 10
+"""The wait for each answer. Apprise has 4, and some mail servers delay their greeting longer."""
 _SCHEME = re.compile(r"([a-z][a-z0-9+.-]{0,19})://\S+", re.IGNORECASE)
 _LOCAL_SCHEMES = frozenset({"syslog", "dbus", "kde", "qt", "glib", "gio", "gnome", "blink1"})
 _TYPES = {"critical": "failure", "warning": "warning", "info": "success"}
@@ -46,7 +47,7 @@ def _heartbeat(job: dict[str, Any], scheme: str) -> str:
             return "a heartbeat URL cannot have a user or a password"
         if not job.get("check"):
             request, context = urllib.request.Request(job["url"]), ssl.create_default_context()
-            http_requests.send(request, {}, context, HEARTBEAT_TIMEOUT_SECONDS).close()
+            http_requests.send(request, {}, context, TIMEOUT_SECONDS).close()
     except OSError as error:
         return _explain(error) or "the connection failed"
     except ValueError:
@@ -61,6 +62,7 @@ def _notify(job: dict[str, Any], scheme: str) -> str:
         return "this manager lacks the Python package apprise; run site.yml"
     if authorities := ssl.get_default_verify_paths().cafile:
         os.environ.setdefault("REQUESTS_CA_BUNDLE", authorities)  # It has the site's own CAs.
+    apprise.URLBase.socket_connect_timeout = apprise.URLBase.socket_read_timeout = TIMEOUT_SECONDS
     reasons = _Reasons()
     logging.getLogger("apprise").addHandler(reasons)
     # Icons would be links to github.com, and some URL options would read the manager's files.

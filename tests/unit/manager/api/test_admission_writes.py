@@ -65,6 +65,7 @@ EXEMPT = {
         *("TakeLease", "RenewLease", "ReleaseLease"),
     ),
     "it operates the cluster": (
+        "TestNotification",
         *("ApplyNode", "DeleteNode", "ApplyCluster", "MoveStore", "ApplyAutolock", "Unlock"),
         *("RotateSecretKeys", "RotateKeys", "RotateCa", "RotateIdentityCa"),
         *("CreateJoinToken", "DeleteJoinToken", "CreateToken", "IssueOperatorCertificate"),

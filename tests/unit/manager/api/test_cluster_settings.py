@@ -45,6 +45,7 @@ CHANGED: dict[str, Any] = {
     "acme.dns_zones": ["corp.example"],
     "acme.wildcards": ["*.apps.corp.example"],
     "acme.profile": "shortlived",
+    "notifications.delay": "2m",
     "trusted_proxies": ["192.0.2.0/24"],
     "ingress.proxy_protocol_from": ["2001:db8::/32"],
     "ingress.health_path": "/edge-health",
@@ -66,13 +67,15 @@ REFUSED: dict[str, tuple[Any, Any]] = {
     "mesh_port": (51820, 51821),
 }
 """The current value and another one for each setting that is fixed at creation."""
+NEED_SECRETS = ("notifications.channels", "notifications.heartbeat_secret")
+"""The settings that test_notification_commands.py changes."""
 STATE = a_cluster_state(nodes=[M1], services=[a_service(ports=(Port(target=80, published=8080),))])
 NEED_HOOK = ("acme.dns_zones", "acme.wildcards")
 WITH_HOOK = a_cluster_state(nodes=[M1], acme=AcmeSettings(dns_hook="/bin/hook"))
 
 
 def test_every_setting_is_listed() -> None:
-    assert sorted(_paths(ClusterSpec())) == sorted([*CHANGED, *REFUSED])
+    assert sorted(_paths(ClusterSpec())) == sorted([*CHANGED, *REFUSED, *NEED_SECRETS])
 
 
 @pytest.mark.parametrize("path", CHANGED)
