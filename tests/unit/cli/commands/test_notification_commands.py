@@ -124,3 +124,27 @@ def test_init_refuses_what_cannot_work_before_it_installs() -> None:
         notifications.read_url("ops@shop.example", {})
     with pytest.raises(InvalidInput, match="the inventory sets warren_notifications"):
         notifications.read_url("json://127.0.0.1", {"warren_notifications": {}})
+
+
+def test_a_receiver_waits_for_the_upgrade_of_all_managers(
+    warren: Run, manager: InMemoryManager, web: Receiver, tmp_path: Path
+) -> None:
+    apply(warren, tmp_path, web.url())
+    manager.downgrade_managers(6)
+
+    refused = warren("notification", "add", "chat")
+
+    assert (refused.code, "upgrade" in refused.err) == (1, True)
+    assert warren("problems").code == 0
+
+
+def test_pruning_keeps_the_secret_of_a_channel(
+    warren: Run, manager: InMemoryManager, web: Receiver, tmp_path: Path
+) -> None:
+    apply(warren, tmp_path, web.url(), "--owner", "ops", channels=[{"secret": "chat"}])
+    (tmp_path / "other.yml").write_text("configs: {motd: {content: hello}}")
+
+    pruned = warren("apply", "-f", str(tmp_path / "other.yml"), "--owner", "ops", "--prune")
+
+    assert "is used by the cluster's notifications" in pruned.out + pruned.err
+    assert list(manager.state.secrets) == ["chat"]
