@@ -66,7 +66,7 @@ def measure_delays() -> None:
         )
         with cluster.client() as client:
             tasks = lambda: client.get_service("crasher").tasks  # noqa: E731
-            wait_until(lambda: any(each.task.status.failures for each in tasks()), seconds=120)
+            wait_until(lambda: any(each.status.failures for each in tasks()), seconds=120)
         measure(web, f"first crash of a task that runs for {CRASH_SECONDS} s", "service crasher")
         leader = cluster.warren_json("cluster", "info")["leader"]
         other = next(host for host in cluster.hosts if host != leader)

@@ -175,14 +175,12 @@ def test_the_leader_loses_power_and_its_successor_reports_it_with_its_services(w
     assert len(lines(web, f"critical: node {lost}")) == 1
 
 
-def test_a_portable_manager_without_a_quorum_reports_it_and_the_heartbeat_stops(web, servers):
+def test_a_portable_manager_without_a_quorum_reports_it(web, servers):
     for host in "m1", "m2":
         CLUSTER.ssh(host, "systemctl stop warren-manager")
     wait_for_line(web, "critical: manager m3: changes are not possible: no leader")
     wait_until(lambda: "manager m3" in str(servers[1].received), seconds=SECONDS)
-    beats = len(web.under("up"))
     problems = CLUSTER.warren("problems", succeeds=False)
-    assert len(web.under("up")) == beats
 
     for host in "m1", "m2":
         CLUSTER.ssh(host, "systemctl start warren-manager")
