@@ -26,6 +26,7 @@ from warren.model.rollouts import Rollout, RolloutState, UpdatePolicy
 from warren.model.routes import NamedRoute, RouteTls
 from warren.model.services import Port
 from warren.model.tasks import TaskState
+from warren.model.volumes import VolumeHold
 from warren.state.cluster import ClusterState
 from warren.testing.builders import (
     NOON,
@@ -324,6 +325,21 @@ async def test_maintenance_is_quiet_until_its_lease_expires_but_hides_no_other_n
         ["node w2"],
         ["node w1", "volume data", "service web", "route www"],
     ]
+
+
+async def test_a_backup_that_stops_a_service_is_sent_only_if_it_takes_long(rig: Rig) -> None:
+    hold = VolumeHold(since=rig.kit.clock.advance(HOUR))
+    rig.become(
+        services=[a_service(mounts=(a_mount(),))],
+        tasks=[a_task(1, message="volume data is held")],
+        volumes=[replace(a_volume(node="w1"), hold=hold)],
+    )
+
+    await rig.wait(2 * MINUTE)
+    assert rig.sender.sent == []
+    await rig.wait(10 * MINUTE)
+
+    assert [body.split(": ")[:2] for body in rig.bodies()] == [["warning", "volume data"]]
 
 
 async def test_an_open_problem_is_not_resolved_by_becoming_expected(rig: Rig) -> None:

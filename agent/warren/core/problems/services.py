@@ -12,7 +12,7 @@ from warren.model.rollouts import RolloutState
 from warren.model.services import Service
 from warren.model.tasks import Task, TaskState
 from warren.model.views import ServiceStatus
-from warren.state import leases
+from warren.state import leases, mounts
 from warren.state.cluster import ClusterState
 
 CRASH_LOOP_FAILURES = 3
@@ -58,12 +58,23 @@ def is_starting(state: ClusterState, name: str, now: datetime) -> bool:
 
 
 def _is_changing(state: ClusterState, service: Service, now: datetime) -> bool:
-    """Returns True during a deployment, and while a node is drained for maintenance."""
+    """Returns True during a deployment or maintenance, or while a volume is held or moved."""
     rollout = service.live_rollout
     return (
         now - max(service.updated_at, service.started_at or service.updated_at) < GRACE
         or (rollout is not None and rollout.state is RolloutState.RUNNING)
         or bool(leases.in_maintenance(state, now))
+        or any(_waits_for_volume(state, task) for task in state.tasks_of(service.spec.name))
+    )
+
+
+def _waits_for_volume(state: ClusterState, task: Task) -> bool:
+    """Returns True for a hold or a move. If that takes long, the volume has its own problem."""
+    if task.status.state is not TaskState.PENDING:
+        return False
+    volumes = (state.volumes.get(mount.source) for mount in mounts.volume_mounts(task.template))
+    return any(each and each.hold for each in volumes) or bool(
+        mounts.blocking_move(state, task.template)
     )
 
 
