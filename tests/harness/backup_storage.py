@@ -49,7 +49,7 @@ def restic(directory: Path) -> Path:
 def s3(directory: Path, address: str, port: int = S3_PORT) -> Iterator[str]:
     """Serves the bucket `directory`/bucket with rclone, and yields its repository."""
     (directory / "bucket").mkdir(parents=True, exist_ok=True)
-    options = ("--config=/dev/null", f"--addr={address}:{port}", "--dir-cache-time=0s")
+    options = ("--config=/dev/null", f"--addr={address}:{port}", "--dir-cache-time=1s")
     keys = ",".join(S3_KEYS.values())
     with _serving(
         ("rclone", "serve", "s3", *options, f"--auth-key={keys}", directory), address, port

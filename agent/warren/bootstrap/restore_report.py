@@ -40,7 +40,7 @@ class Gaps:
     accesses: tuple[Access, ...] = ()
     """The credentials that were lost with the key of the CA."""
     is_paused: bool = False
-    """True if the cluster has scheduled backups, and has not taken over from the original."""
+    """True if backups or a heartbeat wait for the cluster to take over from the original."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,7 +71,7 @@ def observe(client: Client, backup: ClusterState) -> Gaps:
     users = {access.name for access in client.list_accesses()}
     paused = {view.spec.name for view in client.list_peerings() if view.spec.paused}
     return Gaps(
-        is_paused=bool(backup_settings.all_of(backup) and client.get_cluster().restored_at),
+        is_paused=_can_pause(backup) and client.get_cluster().restored_at is not None,
         is_locked=any(view.locked for view in client.get_autolock().managers),
         nodes=_absent_nodes(backup, nodes),
         volumes=tuple(view for view in client.list_volumes() if view.data_missing or view.trouble),
@@ -103,7 +103,7 @@ def predict(backup: ClusterState, files: Mapping[str, Collection[str]], user: st
         secrets=tuple(name for name, _ in _corrupt(backup)),
         peerings=_active_peerings(backup),
         accesses=tuple(each for each in _lost_accesses(backup) if each.name != user),
-        is_paused=bool(backup_settings.all_of(backup)),
+        is_paused=_can_pause(backup),
     )
 
 
@@ -141,9 +141,13 @@ def steps(gaps: Gaps, commands: Commands) -> Iterator[dict[str, str]]:
         yield _access_step(access, commands)
     if gaps.is_paused:
         yield {
-            "missing": "scheduled backups, which are paused while the original may still exist",
-            "if this cluster replaces it": commands.warren("cluster", "take-over"),
+            "missing": "the take-over, without which there is no scheduled backup or heartbeat",
+            "if the original cluster is gone": commands.warren("cluster", "take-over"),
         }
+
+
+def _can_pause(backup: ClusterState) -> bool:
+    return bool(backup_settings.all_of(backup) or backup.notifications.heartbeat_secret)
 
 
 def _volume_step(view: VolumeView, commands: Commands) -> dict[str, str]:

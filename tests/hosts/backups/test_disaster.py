@@ -15,7 +15,7 @@ import pytest
 import yaml
 from warren.client import contexts
 
-from tests.harness import backup_storage
+from tests.harness import backup_storage, receivers
 from tests.harness.cluster import Cluster
 from tests.harness.commands import attempt, run
 from tests.harness.waiting import wait_for, wait_until
@@ -88,10 +88,16 @@ def project(postgres: str) -> dict:
     return {"name": "shop", "services": services, "volumes": volumes}
 
 
+@pytest.fixture(scope="module")
+def monitor() -> Iterator[receivers.Receiver]:
+    """An outside service, which alerts the operator when the heartbeat is missing."""
+    with CLUSTER.installed(), receivers.http_receiver(CLUSTER.gateway, receivers.HTTP_PORT) as web:
+        yield web
+
+
 @pytest.fixture(scope="module", autouse=True)
-def shop(tmp_path_factory) -> Iterator[None]:
+def shop(monitor, tmp_path_factory) -> Iterator[None]:
     with ExitStack() as stack:
-        stack.enter_context(CLUSTER.installed())
         bucket = stack.enter_context(backup_storage.s3(STORAGE, CLUSTER.gateway))
         ca = stack.enter_context(pebble.running(tmp_path_factory.mktemp("ca"), CLUSTER.gateway))
         ca.resolve_to(CLUSTER.address("m1"))
@@ -100,6 +106,8 @@ def shop(tmp_path_factory) -> Iterator[None]:
         CLUSTER.set_variables(
             {
                 "warren_state_backup": {**state, "env": backup_storage.S3_KEYS},
+                "warren_notifications": {"heartbeat_secret": "uptime"},
+                "warren_notification_urls": {"uptime": monitor.url("http")},
                 **{
                     f"warren_acme_{name}": asdict(ca.settings)[name]
                     for name in ("email", "directory", "ca")
@@ -201,10 +209,12 @@ def test_backups_are_followed_by_their_tests_and_by_a_backup_of_the_state():
     assert "test succeeded" in CLUSTER.warren("cluster", "snapshot", "--test")
 
 
-def test_one_playbook_brings_everything_back_on_new_hosts():
+def test_one_playbook_brings_everything_back_on_new_hosts(monitor):
     served = certificate()
+    assert monitor.received
     for host in CLUSTER.hosts:
         CLUSTER.destroy_host(host)
+    monitor.received.clear()
     contexts.remove(CLUSTER.name)
     shutil.rmtree(FILE.with_name("web"))
     CLUSTER.boot(*CLUSTER.hosts)
@@ -217,7 +227,7 @@ def test_one_playbook_brings_everything_back_on_new_hosts():
 
     assert "Nothing is expected to be missing." in planned
     assert [line.strip() for line in output.splitlines() if "Missing:" in line] == [
-        "Missing: scheduled backups, which are paused while the original may still exist"
+        "Missing: the take-over, without which there is no scheduled backup or heartbeat"
     ]
     assert seen <= {"000", "503", "200 photo"}
     assert certificate() == served
@@ -232,12 +242,14 @@ def test_one_playbook_brings_everything_back_on_new_hosts():
         "volume", "backup", "shop-uploads", succeeds=False
     )
     assert stored_files() == stored
+    assert monitor.received == []
 
 
-def test_the_backups_continue_after_the_take_over():
+def test_the_backups_and_the_heartbeat_continue_after_the_take_over(monitor):
     output = CLUSTER.play("restore.yml", warren_restore_take_over=True)
 
     assert "Nothing is missing." in output
+    wait_until(lambda: monitor.received, seconds=30)
     CLUSTER.warren("volume", "backup", "shop-uploads")
     CLUSTER.warren("cluster", "snapshot")
     snapshots = CLUSTER.warren_json("volume", "snapshots", "shop-uploads")

@@ -67,8 +67,8 @@ REFUSED: dict[str, tuple[Any, Any]] = {
     "mesh_port": (51820, 51821),
 }
 """The current value and another one for each setting that is fixed at creation."""
-NEED_SECRETS = ("notifications.channels", "notifications.heartbeat_secret")
-"""The settings that test_notification_commands.py changes."""
+NEED_SECRETS = ("notifications.channels", "notifications.heartbeat_secret", "state_backup")
+"""The settings that the tests of notifications and backups change."""
 STATE = a_cluster_state(nodes=[M1], services=[a_service(ports=(Port(target=80, published=8080),))])
 NEED_HOOK = ("acme.dns_zones", "acme.wildcards")
 WITH_HOOK = a_cluster_state(nodes=[M1], acme=AcmeSettings(dns_hook="/bin/hook"))
