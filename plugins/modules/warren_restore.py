@@ -254,7 +254,8 @@ import platform
 import shutil
 import tarfile
 import tempfile
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -330,15 +331,15 @@ def main() -> None:
     def perform() -> dict[str, Any]:
         if not module.params["offsite"]:
             return states[module.params["state"]](module)
-        with tempfile.TemporaryDirectory(prefix="warren-restore.") as scratch:
-            _open_offsite(module, Path(scratch))
+        with _offsite_options(module):
             return states[module.params["state"]](module)
 
     run(module, perform)
 
 
-def _open_offsite(module: AnsibleModule, scratch: Path) -> None:
-    """Adds the `repository` to the options, and fetches the backup as their `src`."""
+@contextmanager
+def _offsite_options(module: AnsibleModule) -> Iterator[None]:
+    """Adds the `repository` to the options during the block, and a fetched backup as `src`."""
     # The other states must also load with an older agent.
     from ansible_collections.warren.core.plugins.module_utils.api import (
         backup_targets,
@@ -347,15 +348,25 @@ def _open_offsite(module: AnsibleModule, scratch: Path) -> None:
     from warren.bootstrap import offsite
     from warren.drivers.restic.repository import Repository
 
-    params = module.params
-    declarations.mask_secrets(module, {"backup_targets": [params["offsite"]]})
-    target = offsite.target_from(params["offsite"])
-    params["repository"] = Repository(_restic(params["bundle"], scratch), target)
-    if params["state"] in READING:
-        at = backup_targets.parse_time(params["at"], "warren_restore_at")
-        params |= {"src": str(scratch / offsite.STATE_FILE), "passphrase": target.password}
-        marks = [each.strip() for each in params["marks"]]
-        offsite.fetch_state(params["repository"], Path(params["src"]), at=at, marks=marks)
+    given = module.params
+    declarations.mask_secrets(module, {"backup_targets": [given["offsite"]]})
+    target = offsite.target_from(given["offsite"])
+    with tempfile.TemporaryDirectory(prefix="warren-restore.") as scratch:
+        repository = Repository(_restic(given["bundle"], Path(scratch)), target)
+        added: dict[str, Any] = {"repository": repository}
+        if given["state"] in READING:
+            at = backup_targets.parse_time(given["at"], "warren_restore_at")
+            marks, src = (
+                [each.strip() for each in given["marks"]],
+                Path(scratch, offsite.STATE_FILE),
+            )
+            offsite.fetch_state(repository, src, at=at, marks=marks)
+            added |= {"src": str(src), "passphrase": target.password}
+        module.params = given | added
+        try:
+            yield
+        finally:
+            module.params = given  # Ansible returns them with the result.
 
 
 def _restic(bundle: str | None, scratch: Path) -> Path:

@@ -21,6 +21,7 @@ CLUSTER = Cluster(
     name="snapshots",
     managers=("m1",),
     workers=("w1", "w2"),
+    release="bookworm",  # Its base image has mkfs.ext4, for the loop driver.
     other_releases={"w1": "foreign"},
     variables={
         "warren_backups": True,
