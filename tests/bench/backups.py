@@ -63,7 +63,7 @@ def measure(cluster: Cluster, bucket: str, repository: Path) -> None:
         own.append(seconds(backup))
         alone.append(seconds(lambda: cluster.ssh("m1", f"{DATA}; {restic} backup .")))
     targets.report("1 GiB of new data, restic alone", statistics.median(alone), None, "s")
-    most = statistics.median(alone) / 0.8
+    most = round(statistics.median(alone) / 0.8, 1)
     targets.report("1 GiB of new data, warren volume backup", statistics.median(own), most, "s")
 
     before = files(repository)
