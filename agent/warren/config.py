@@ -55,6 +55,8 @@ class Config:
     """The directory for node.json, pki/, mesh.key, worker/ and a manager's log."""
     etcd_settings: Path = Path("/etc/warren/etcd.toml")
     """The file with a manager's etcd endpoints and credentials. It is reread when it changes."""
+    floating_addresses: Path = Path("/etc/warren/floating-addresses.json")
+    """The file with the floating addresses of an ingress node. The `ingress` role writes it."""
     run_dir: Path = Path("/run/warren")
     """The directory for warren.sock, a manager's root-only API socket."""
     log_dir: Path = Path("/var/log/warren/tasks")

@@ -8,8 +8,11 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
+from ansible.errors import AnsibleError
+from ansible_collections.warren.core.plugins.filter import floating_addresses as floating
 from ansible_collections.warren.core.plugins.filter.node_name import node_name
 from ansible_collections.warren.core.plugins.lookup.answers import BOOLEANS
 
@@ -84,6 +87,7 @@ def inventory_problems(
     return [
         *_manager_problems(managers, hostvars),
         *_edge_problems(groups, hosts),
+        *_floating_problems(groups, hostvars, names),
         *_border_problems(hosts, hostvars),
         *_name_problems(names),
         *(
@@ -131,6 +135,42 @@ def _edge_problems(groups: Mapping[str, Sequence[str]], hosts: Sequence[str]) ->
         f"warren_edges: {host} is not a node: add it to warren_workers as well"
         for host in groups.get("warren_edges", ())
         if host not in hosts
+    ]
+
+
+def _floating_problems(
+    groups: Mapping[str, Sequence[str]],
+    hostvars: Mapping[str, Mapping[str, Any]],
+    names: Mapping[str, str],
+) -> list[str]:
+    if not any(hostvars[host].get(floating.VARIABLE) for host in names):
+        return []
+    answers = {host: str(hostvars[host].get("warren_ingress")).strip().lower() for host in names}
+    grouped = groups.get("warren_edges", ())
+    edges = [host for host in names if BOOLEANS.get(answers[host], host in grouped)]
+    if not edges:
+        return [f"{floating.VARIABLE} is set, but no host is in warren_edges"]
+    try:
+        lists = [floating.floating_addresses(hostvars[h].get(floating.VARIABLE)) for h in edges]
+    except AnsibleError as error:
+        return [error.message]
+    # The interface and the preference may differ by host.
+    shared = [sorted((each["address"], each["router_id"]) for each in own) for own in lists]
+    if others := [host for host, own in zip(edges, shared, strict=True) if own != shared[0]]:
+        return [f"{floating.VARIABLE} differs on {edges[0]} and {others[0]}: set it for all hosts"]
+    choices = {"", *(name.lower() for host in edges for name in (host, names[host]))}
+    preferred = {each["prefer"] for own in lists for each in own}
+    hooks = {str(hostvars[host].get("warren_ingress_takeover_hook") or "") for host in edges}
+    return [
+        *(
+            f"{floating.VARIABLE}: prefer names {name}, which is not an ingress node"
+            for name in sorted(preferred - choices)
+        ),
+        *(
+            f"warren_ingress_takeover_hook: {path} is not a file on the control node"
+            for path in sorted(hooks - {""})
+            if not Path(path).expanduser().is_file()
+        ),
     ]
 
 

@@ -66,6 +66,11 @@ options:
     description: Whether to open ports 80 and 443.
     type: bool
     default: false
+  vrrp:
+    description: Whether to allow VRRP (IP protocol 112), which floating addresses need.
+    type: bool
+    default: false
+    version_added: 0.4.0
   border_port:
     description:
       - UDP port for the links of a border node, or V(0) on other hosts. Traffic through the

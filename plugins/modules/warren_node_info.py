@@ -73,6 +73,8 @@ nodes:
       their C(names) and the reason why they are C(withheld) from tasks, if any.
       C(description.devices.problems) lists the errors in its CDI specs, and C(reserved.devices) has
       the number in use by kind.
+    - C(description.floating_addresses) has each floating C(address) of an ingress node, whether it
+      is C(held) by the node and C(since) when, and the node's C(problem) with it, if any.
     - With O(images=true), C(images) has the same format as a node's entry in the result of
       M(warren.core.warren_prune).
     - With O(usage=true), C(usage) has the output of C(warren usage -o json). Each list in its

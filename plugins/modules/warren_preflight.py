@@ -43,6 +43,22 @@ options:
     type: bool
     default: false
     version_added: 0.2.0
+  floating_addresses:
+    description:
+      - The floating addresses that the host will compete for, as the filter
+        P(warren.core.floating_addresses#filter) returns them.
+      - Each must be in a subnet of the host unless it has a takeover hook. To find out whether
+        another host has a new one, the host connects to its port 80.
+    type: list
+    elements: dict
+    default: []
+    version_added: 0.4.0
+  known_addresses:
+    description: The floating addresses that the cluster already has, and that may therefore answer.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.4.0
   border_port:
     description:
       - The UDP port for links if the host will be a border node, and otherwise V(0).
@@ -149,6 +165,11 @@ options:
         elements: int
         default: []
         version_added: 0.4.0
+      vrrp:
+        description: Whether the host exchanges VRRP advertisements with other ingress nodes.
+        type: bool
+        default: false
+        version_added: 0.4.0
       mesh_interface:
         description: Name of the mesh interface.
         type: str
@@ -226,6 +247,7 @@ from ansible_collections.warren.core.plugins.module_utils.host import (
     apparmor,
     components,
     dpkg,
+    floating_addresses,
     haproxy_package,
     host_files,
     host_hardening,
@@ -279,6 +301,8 @@ def main() -> None:
             "tcp_ports": {"type": "list", "elements": "int", "default": []},
             "udp_ports": {"type": "list", "elements": "int", "default": []},
             "edge": {"type": "bool", "default": False},
+            "floating_addresses": {"type": "list", "elements": "dict", "default": []},
+            "known_addresses": {"type": "list", "elements": "str", "default": []},
             "border_port": {"type": "int", "default": 0},
             "proxies": {"type": "bool", "default": False},
             "networks": {"type": "dict", "default": {}},
@@ -415,6 +439,8 @@ def check_networks(report: Report, host: dict[str, Any], options: dict[str, Any]
         )
     routes = host_files.read(Path("/proc/net/route"))
     report.refuse("the routes", host_networks.network_problems, networks, routes)
+    floating = (options["floating_addresses"], options["known_addresses"], host["address"])
+    report.refuse("the floating addresses", floating_addresses.problems, *floating, networks)
     add = report.refuse if options["foreign_firewalls"] == "refuse" else report.warn
     add("the firewalls", firewalls.problems, host["address"], options, edge_ports)
     report.warn("Podman's network", host_networks.podman_problems, networks)

@@ -6134,6 +6134,7 @@ class NodeDescription(_message.Message):
     CUSTOM_VOLUME_DRIVERS_FIELD_NUMBER: _builtins.int
     RESERVED_PORTS_FIELD_NUMBER: _builtins.int
     PROTECTION_FIELD_NUMBER: _builtins.int
+    FLOATING_ADDRESSES_FIELD_NUMBER: _builtins.int
     address: _builtins.str
     cpus: _builtins.float
     memory: _builtins.int
@@ -6164,6 +6165,8 @@ class NodeDescription(_message.Message):
     def reserved_ports(self) -> _containers.RepeatedCompositeFieldContainer[Global___ReservedPort]: ...
     @_builtins.property
     def protection(self) -> Global___ProtectionPolicy: ...
+    @_builtins.property
+    def floating_addresses(self) -> _containers.RepeatedCompositeFieldContainer[Global___FloatingAddress]: ...
     def __init__(
         self,
         *,
@@ -6188,14 +6191,75 @@ class NodeDescription(_message.Message):
         custom_volume_drivers: _abc.Iterable[Global___DriverStatus] | None = ...,
         reserved_ports: _abc.Iterable[Global___ReservedPort] | None = ...,
         protection: Global___ProtectionPolicy | None = ...,
+        floating_addresses: _abc.Iterable[Global___FloatingAddress] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["allows", b"allows", "devices", b"devices", "host_runtime", b"host_runtime", "protection", b"protection"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "border_key", b"border_key", "cpus", b"cpus", "custom_volume_drivers", b"custom_volume_drivers", "devices", b"devices", "features", b"features", "host_runtime", b"host_runtime", "keepalive_peers", b"keepalive_peers", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "protection", b"protection", "public_address", b"public_address", "reserved_ports", b"reserved_ports", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "allows", b"allows", "architecture", b"architecture", "bind_paths", b"bind_paths", "border_key", b"border_key", "cpus", b"cpus", "custom_volume_drivers", b"custom_volume_drivers", "devices", b"devices", "features", b"features", "floating_addresses", b"floating_addresses", "host_runtime", b"host_runtime", "keepalive_peers", b"keepalive_peers", "kernel", b"kernel", "memory", b"memory", "mtu", b"mtu", "os", b"os", "protection", b"protection", "public_address", b"public_address", "reserved_ports", b"reserved_ports", "runtime", b"runtime", "volume_drivers", b"volume_drivers", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___NodeDescription: _TypeAlias = NodeDescription  # noqa: Y015
+
+@_typing.final
+class FloatingAddress(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADDRESS_FIELD_NUMBER: _builtins.int
+    HELD_FIELD_NUMBER: _builtins.int
+    SINCE_FIELD_NUMBER: _builtins.int
+    PENDING_FIELD_NUMBER: _builtins.int
+    ISOLATED_FIELD_NUMBER: _builtins.int
+    PROBLEM_FIELD_NUMBER: _builtins.int
+    address: _builtins.str
+    held: _builtins.bool
+    pending: _builtins.bool
+    isolated: _builtins.bool
+    problem: _builtins.str
+    @_builtins.property
+    def since(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        address: _builtins.str = ...,
+        held: _builtins.bool = ...,
+        since: _timestamp_pb2.Timestamp | None = ...,
+        pending: _builtins.bool = ...,
+        isolated: _builtins.bool = ...,
+        problem: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["since", b"since"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "held", b"held", "isolated", b"isolated", "pending", b"pending", "problem", b"problem", "since", b"since"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___FloatingAddress: _TypeAlias = FloatingAddress  # noqa: Y015
+
+@_typing.final
+class FloatingMember(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    ADDRESS_FIELD_NUMBER: _builtins.int
+    DRAINED_FIELD_NUMBER: _builtins.int
+    node_id: _builtins.str
+    address: _builtins.str
+    drained: _builtins.bool
+    def __init__(
+        self,
+        *,
+        node_id: _builtins.str = ...,
+        address: _builtins.str = ...,
+        drained: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "drained", b"drained", "node_id", b"node_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___FloatingMember: _TypeAlias = FloatingMember  # noqa: Y015
 
 @_typing.final
 class ProtectionPolicy(_message.Message):
@@ -24024,6 +24088,7 @@ class Assignment(_message.Message):
     EDGE_FIELD_NUMBER: _builtins.int
     IMAGES_FIELD_NUMBER: _builtins.int
     BORDER_FIELD_NUMBER: _builtins.int
+    FLOATING_MEMBERS_FIELD_NUMBER: _builtins.int
     index: _builtins.int
     mtu: _builtins.int
     weight: _builtins.int
@@ -24054,6 +24119,8 @@ class Assignment(_message.Message):
     def images(self) -> _containers.RepeatedCompositeFieldContainer[Global___ImageSource]: ...
     @_builtins.property
     def border(self) -> Global___BorderTable: ...
+    @_builtins.property
+    def floating_members(self) -> _containers.RepeatedCompositeFieldContainer[Global___FloatingMember]: ...
     def __init__(
         self,
         *,
@@ -24074,10 +24141,11 @@ class Assignment(_message.Message):
         edge: Global___EdgeTable | None = ...,
         images: _abc.Iterable[Global___ImageSource] | None = ...,
         border: Global___BorderTable | None = ...,
+        floating_members: _abc.Iterable[Global___FloatingMember] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_border", b"_border", "_edge", b"_edge", "border", b"border", "edge", b"edge", "mesh", b"mesh", "mesh_keepalive", b"mesh_keepalive", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_border", b"_border", "_edge", b"_edge", "border", b"border", "edge", b"edge", "images", b"images", "index", b"index", "labels", b"labels", "managers", b"managers", "mesh", b"mesh", "mesh_keepalive", b"mesh_keepalive", "mtu", b"mtu", "peers", b"peers", "roles", b"roles", "services", b"services", "spec", b"spec", "tasks", b"tasks", "tells_draining", b"tells_draining", "volumes", b"volumes", "weight", b"weight"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_border", b"_border", "_edge", b"_edge", "border", b"border", "edge", b"edge", "floating_members", b"floating_members", "images", b"images", "index", b"index", "labels", b"labels", "managers", b"managers", "mesh", b"mesh", "mesh_keepalive", b"mesh_keepalive", "mtu", b"mtu", "peers", b"peers", "roles", b"roles", "services", b"services", "spec", b"spec", "tasks", b"tasks", "tells_draining", b"tells_draining", "volumes", b"volumes", "weight", b"weight"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__border: _TypeAlias = _typing.Literal["border"]  # noqa: Y015
     _WhichOneofArgType__border: _TypeAlias = _typing.Literal["_border", b"_border"]  # noqa: Y015
@@ -24830,6 +24898,7 @@ class WorkerMessage(_message.Message):
     DEVICES_FIELD_NUMBER: _builtins.int
     FEATURES_FIELD_NUMBER: _builtins.int
     RESERVED_PORTS_FIELD_NUMBER: _builtins.int
+    FLOATING_ADDRESSES_FIELD_NUMBER: _builtins.int
     VOLUME_DRIVERS_FIELD_NUMBER: _builtins.int
     VOLUME_REPORT_FIELD_NUMBER: _builtins.int
     BORDER_FIELD_NUMBER: _builtins.int
@@ -24908,6 +24977,10 @@ class WorkerMessage(_message.Message):
         """This is sent if the ports change after Hello."""
 
     @_builtins.property
+    def floating_addresses(self) -> Global___FloatingAddresses:
+        """This is sent if they change after Hello."""
+
+    @_builtins.property
     def volume_drivers(self) -> Global___NodeVolumeDrivers:
         """This is sent if the drivers change after Hello."""
 
@@ -24952,15 +25025,16 @@ class WorkerMessage(_message.Message):
         devices: Global___NodeDevices | None = ...,
         features: Global___NodeFeatures | None = ...,
         reserved_ports: Global___ReservedPorts | None = ...,
+        floating_addresses: Global___FloatingAddresses | None = ...,
         volume_drivers: Global___NodeVolumeDrivers | None = ...,
         volume_report: Global___VolumeReport | None = ...,
         border: Global___BorderReport | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "backup", b"backup", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "backup", b"backup", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "floating_addresses", b"floating_addresses", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "backup", b"backup", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["away", b"away", "backup", b"backup", "border", b"border", "ca_followed", b"ca_followed", "calls", b"calls", "carried", b"carried", "check", b"check", "conditions", b"conditions", "devices", b"devices", "edge", b"edge", "exec", b"exec", "features", b"features", "floating_addresses", b"floating_addresses", "heartbeat", b"heartbeat", "held_ports", b"held_ports", "hello", b"hello", "hold", b"hold", "host_runtime", b"host_runtime", "identity_report", b"identity_report", "identity_requests", b"identity_requests", "image_examined", b"image_examined", "image_fetched", b"image_fetched", "images", b"images", "logs", b"logs", "measured", b"measured", "mesh_keys", b"mesh_keys", "message", b"message", "reserved_ports", b"reserved_ports", "samples", b"samples", "status", b"status", "transfer", b"transfer", "usage", b"usage", "volume_drivers", b"volume_drivers", "volume_report", b"volume_report", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "backup", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "samples", "check", "conditions", "host_runtime", "devices", "features", "reserved_ports", "volume_drivers", "volume_report", "border"]  # noqa: Y015
+    _WhichOneofReturnType_message: _TypeAlias = _typing.Literal["hello", "heartbeat", "status", "logs", "exec", "carried", "mesh_keys", "measured", "held_ports", "away", "volumes", "transfer", "backup", "hold", "images", "ca_followed", "identity_requests", "identity_report", "image_examined", "image_fetched", "edge", "usage", "calls", "samples", "check", "conditions", "host_runtime", "devices", "features", "reserved_ports", "floating_addresses", "volume_drivers", "volume_report", "border"]  # noqa: Y015
     _WhichOneofArgType_message: _TypeAlias = _typing.Literal["message", b"message"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_message) -> _WhichOneofReturnType_message | None: ...
 
@@ -24985,6 +25059,26 @@ class ReservedPorts(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ReservedPorts: _TypeAlias = ReservedPorts  # noqa: Y015
+
+@_typing.final
+class FloatingAddresses(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADDRESSES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def addresses(self) -> _containers.RepeatedCompositeFieldContainer[Global___FloatingAddress]: ...
+    def __init__(
+        self,
+        *,
+        addresses: _abc.Iterable[Global___FloatingAddress] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["addresses", b"addresses"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___FloatingAddresses: _TypeAlias = FloatingAddresses  # noqa: Y015
 
 @_typing.final
 class NodeFeatures(_message.Message):

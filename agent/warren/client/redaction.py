@@ -20,6 +20,7 @@ open_networks protect_nodes protection
 added backed_up_at backup backup_runs backup_target backups before copy_of daily hourly keep last
 live monthly percent restore_test restored_at schedule series slot_backup snapshot state_backup
 state_backups tested_at weekly yearly
+floating_addresses held isolated
 checksum copied_bytes leftover_nodes move move_volumes stopped_at volume
 acme action add address affinity aliases allow_from allows analyses answered apart_from api_port
 apparmor apparmor_profiles applied_index architecture architectures at autolock availability

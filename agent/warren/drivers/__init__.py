@@ -17,6 +17,7 @@ that render a driver's configuration are pure, and stand beside it.
 - `firewall`: network policy and node protection (nftables)
 - `dns`: service discovery (unbound)
 - `edge`: the ingress proxy
+- `keepalived`: floating addresses
 - `proxy`: the sidecar proxies of the service mesh
 - `haproxy`: what those two share
 - `acme`: certificate orders

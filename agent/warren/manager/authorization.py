@@ -21,7 +21,7 @@ from warren.model import provenance
 from warren.model.accesses import id_before
 from warren.model.errors import PermissionDenied, Unauthenticated, Unavailable
 from warren.model.links import PeeringRole
-from warren.model.nodes import NodeRole
+from warren.model.nodes import REMOVED, NodeRole
 from warren.model.peerings import Peering
 from warren.model.records import replace
 from warren.pki import certificates
@@ -215,7 +215,7 @@ def _user_with_current_roles(caller: ApiCaller, state: ClusterState) -> ApiCalle
 def _roles_of(node_id: str, state: ClusterState) -> frozenset[str]:
     node = state.nodes.get(node_id)
     if node is None:
-        raise PermissionDenied(f"{node_id} is not a node of this cluster: it was removed")
+        raise PermissionDenied(f"{node_id} is not a node of this cluster: {REMOVED}")
     return frozenset(role.value for role in node.spec.roles)
 
 

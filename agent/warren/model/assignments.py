@@ -11,6 +11,7 @@ from datetime import timedelta
 from warren.model.catalogs import ExportedPort
 from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeRoute, EdgeTable
+from warren.model.floating_addresses import FloatingMember
 from warren.model.links import BorderTable
 from warren.model.nodes import NodeMesh, NodeRole
 from warren.model.proxies import MtlsMode, TrafficPolicy
@@ -237,6 +238,8 @@ class Assignment:
     """The pushed images of the node's unfinished tasks, sorted by digest."""
     border: BorderTable | None = None
     """The node's links to peered clusters, or None if the node is not a border node."""
+    floating_members: tuple[FloatingMember, ...] = ()
+    """The nodes that compete for floating addresses, if this node is one of them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,6 +17,7 @@ from warren.model.constraints import (
     SocketAddress,
 )
 from warren.model.devices import NodeDevices
+from warren.model.floating_addresses import FloatingAddress
 from warren.model.host_runtimes import HostRuntime
 from warren.model.protection import ProtectionPolicy
 from warren.model.provenance import Provenance
@@ -27,6 +28,8 @@ from warren.model.services import Bytes, Protocol
 from warren.model.volume_drivers import DriverStatus
 
 DEFAULT_MESH_KEEPALIVE = timedelta(seconds=25)
+REMOVED = "it was removed"
+"""The end of each error with which a manager of any version refuses a former node."""
 
 
 class NodeRole(Enum):
@@ -122,6 +125,8 @@ class NodeDescription:
     """The address for clients and for nodes in other networks, if it differs from `address`."""
     keepalive_peers: str = ""
     """The host's `mesh_keepalive_peers`, for its successor. Older agents report none."""
+    floating_addresses: tuple[FloatingAddress, ...] = ()
+    """The addresses that the node competes for. The worker also reports changes in a session."""
 
     @property
     def client_address(self) -> str:

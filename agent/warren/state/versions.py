@@ -288,6 +288,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (ImportSpec, "stack"): 7,
     (ImportSpec, "aliases"): 7,
     **{(NodeDescription, name): 7 for name in ("public_address", "keepalive_peers")},
+    (NodeDescription, "floating_addresses"): 7,
 }
 """The version of each field added after its type. It applies only to non-default values."""
 VALUES_SINCE: Mapping[Enum, int] = {

@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, 
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import grpc
 
@@ -90,6 +91,9 @@ from warren.worker.tasks.task_files import TaskFileStore
 from warren.worker.tasks.volume_backups import VolumeBackups
 from warren.worker.tasks.volume_transfers import VolumeTransfers
 from warren.worker.tasks.volumes import VolumeManager
+
+if TYPE_CHECKING:
+    from warren.worker.network.floating_addresses import FloatingAddressController
 
 log = logging.getLogger(__name__)
 
@@ -188,6 +192,7 @@ class Worker:
             drivers.border, self._border_report.put, self._conditions.new_check(Subsystem.BORDER)
         )
         self._edge = self._new_edge(drivers.traffic.ingress)
+        self._floating = self._new_floating() if config.floating_addresses.exists() else None
         self._proxies = self._new_proxies(drivers.proxies) if drivers.proxies else None
         self._features = FeatureMonitor(
             {
@@ -314,6 +319,8 @@ class Worker:
                 devices=self._devices.updates,
                 features=self._features.updates,
                 reserved_ports=self._host_ports.updates,
+                floating_addresses=self._floating.updates if self._floating else LatestValue(),
+                removed=self._floating.leave if self._floating else lambda: None,
                 volume_drivers=self._volumes.driver_updates,
                 volume_reports=self._volumes.reports,
                 requests=requests.RequestServer(
@@ -378,6 +385,8 @@ class Worker:
                 group.create_task(self._command_streams.run()),
                 group.create_task(self._remove_leftovers()),
             ]
+            if self._floating is not None:
+                others.append(group.create_task(self._floating.run()))
             if self._pruner is not None:
                 others.append(group.create_task(self._pruner.run()))
             if self._pushed_images is not None:
@@ -409,6 +418,17 @@ class Worker:
             on_applied=lambda: self._traffic.on_proxy_applied(),
             on_report=self._edge_report.put,
             checked=self._conditions.new_check(Subsystem.INGRESS),
+        )
+
+    def _new_floating(self) -> "FloatingAddressController":
+        from warren.drivers.keepalived.daemon import Keepalived
+        from warren.worker.network import floating_addresses
+
+        return floating_addresses.FloatingAddressController(
+            floating_addresses.load(self._config.floating_addresses),
+            Keepalived(self._config.run_dir / "keepalived"),
+            node_id=self._member.node_id,
+            now=_now,
         )
 
     def _new_proxies(self, drivers: ProxyDrivers) -> ProxyController:
@@ -493,6 +513,8 @@ class Worker:
         self._protection.assign(assignment)
         self._network.assign(assignment)
         self._border.assign(assignment, stale=stale)
+        if self._floating is not None:
+            self._floating.assign(assignment)
         if self._reserve is not None:
             self._reserve.assign(assignment)
         self._session.learn(assignment)
@@ -559,6 +581,7 @@ class Worker:
             features=self._features.read(),
             reserved_ports=self._host_ports.ports,
             protection=self._config.protection,
+            floating_addresses=self._floating.current if self._floating else (),
         )
         keys = await self._network.mesh.keys()
         return warren_pb2.Hello(

@@ -35,13 +35,13 @@ from ansible_collections.warren.core.plugins.module_utils.bundle.debian_archive 
     Package,
 )
 
-LAYOUT = 1
+LAYOUT = 2
 """Increment this when the roles need something new from the runtime. Hosts then replace theirs."""
 
 PYTHON = "python3.13"
 PACKAGES = (
     *(f"{PYTHON}-minimal", f"lib{PYTHON}-stdlib", "containerd", "containernetworking-plugins"),
-    *("runc", "crun", "conntrack", "iproute2", "unbound", "haproxy"),
+    *("runc", "crun", "conntrack", "iproute2", "unbound", "haproxy", "keepalived"),
     *("wireguard-go", "wireguard-tools"),
 )
 # The runtime has no nft, because the sets of a newer nft crash the host's older one.
@@ -52,7 +52,7 @@ PROGRAMS = {
         for path in (
             *("bin/containerd", "bin/containerd-shim-runc-v2", "bin/ctr", "bin/runc", "bin/crun"),
             *("sbin/conntrack", "bin/ip", "bin/ss", "sbin/unbound", "sbin/unbound-checkconf"),
-            *("sbin/haproxy", "bin/wireguard-go", "bin/wg"),
+            *("sbin/haproxy", "sbin/keepalived", "bin/wireguard-go", "bin/wg"),
         )
     },
     **{f"libexec/cni/{name}": f"/usr/lib/cni/{name}" for name in ("host-local", "loopback", "ptp")},

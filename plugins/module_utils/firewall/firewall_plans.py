@@ -19,6 +19,8 @@ from typing import NamedTuple, Protocol, Union
 
 SYSTEM_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 TIMEOUT_SECONDS = 120
+VRRP = "112"
+"""The number of the IP protocol, because a host may lack /etc/protocols."""
 
 
 class FirewallError(Exception):
@@ -48,6 +50,8 @@ class Needs(NamedTuple):
     """The interface of a border node's links. The agent's own rules restrict its traffic."""
     outgoing_ports: tuple[int, ...] = ()
     """The TCP ports of other hosts that this host connects to outside the mesh."""
+    vrrp: bool = False
+    """True if the host exchanges VRRP advertisements. keepalived checks their sources."""
 
 
 class Command(NamedTuple):

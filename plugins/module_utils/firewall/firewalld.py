@@ -39,7 +39,7 @@ RECORD = Path("/etc/warren/firewalld.json")
 SETTINGS = Path("/etc/firewalld/firewalld.conf")
 SERVICE_DIRECTORIES = (Path("/etc/firewalld/services"), Path("/usr/lib/firewalld/services"))
 TRUSTED = "trusted"
-KINDS = ("port", "rich-rule", "source", "interface")
+KINDS = ("port", "protocol", "rich-rule", "source", "interface")
 """The order in which rules are added, so that no source is trusted before it is restricted."""
 PERMANENT, RUNTIME = "permanent", "runtime"
 RICH_SERVICE = re.compile(r' service name="(\S+)"')
@@ -171,6 +171,7 @@ class Firewalld(NamedTuple):
         uplink_zones = () if needs.zones else tuple(map(self._zone_of_interface, self.uplinks))
         found = [
             *((zone, "port", port) for zone in cluster_zones for port in _names(needs.ports)),
+            *((zone, "protocol", plans.VRRP) for zone in cluster_zones if needs.vrrp),
             *(
                 (zone, "port", port)
                 for zone in (*cluster_zones, *uplink_zones)

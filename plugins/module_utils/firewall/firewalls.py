@@ -31,6 +31,7 @@ OPTIONS: dict[str, dict[str, Any]] = {
     "public_address": {"type": "str", "default": ""},
     "tcp_ports": {"type": "list", "elements": "int", "default": []},
     "outgoing_tcp_ports": {"type": "list", "elements": "int", "default": []},
+    "vrrp": {"type": "bool", "default": False},
     "mesh_interface": {"type": "str", "default": "warren0"},
     "mesh_network": {"type": "str", "default": ""},
     "task_networks": {"type": "list", "elements": "str", "default": []},
@@ -97,6 +98,7 @@ def needs_of(options: dict[str, Any]) -> Needs:
         zones=tuple(options["zones"]),
         border_interface=BORDER_INTERFACE if border_ports else "",
         outgoing_ports=tuple(options.get("outgoing_tcp_ports", ())),
+        vrrp=options.get("vrrp", False),
     )
 
 

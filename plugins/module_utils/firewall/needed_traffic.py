@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from ansible_collections.warren.core.plugins.module_utils.firewall.firewall_plans import Needs
+from ansible_collections.warren.core.plugins.module_utils.firewall.firewall_plans import VRRP, Needs
 from ansible_collections.warren.core.plugins.module_utils.firewall.packet_rules import (
     Traffic,
     values_of,
@@ -58,6 +58,8 @@ def _kinds(needs: Needs) -> Iterator[_Kind]:
             yield "input", allowed, {"version": "6"}, "dport"
     for port in needs.outgoing_ports:
         yield "output", {"protocol": "tcp", "dport": str(port)}, {}, "dport"
+    for hook in ("input", "output") if needs.vrrp else ():
+        yield hook, {"protocol": VRRP}, {"sport": ""}, "protocol"
     mesh = needs.mesh_network
     for inner in _MESH_PORTS if mesh else ():
         sample = {"saddr": mesh, "daddr": mesh, "dport": inner}

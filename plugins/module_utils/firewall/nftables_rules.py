@@ -39,6 +39,7 @@ _EXPRESSIONS = {
     "dport": "dport {}",
     "state": "ct state {}",
 }
+_BARE_PROTOCOL = {"protocol": "ip protocol {}"}
 
 
 def is_filter(chain: dict[str, Any]) -> bool:
@@ -74,7 +75,9 @@ def parse(objects: list[dict[str, Any]]) -> Table:
 
 def specification(traffic: Traffic) -> str:
     """Returns the rule that accepts the traffic."""
-    conditions = (_EXPRESSIONS[field].format(value) for field, value in traffic.allowed.items())
+    # A protocol's name is only valid before a port.
+    forms = _EXPRESSIONS if "dport" in traffic.allowed else _EXPRESSIONS | _BARE_PROTOCOL
+    conditions = (forms[field].format(value) for field, value in traffic.allowed.items())
     return " ".join((*conditions, "accept"))
 
 

@@ -26,6 +26,7 @@ Packets = Mapping[str, Values]
 ACCEPT, DENY, RETURN, JUMP, GOTO = "accept", "deny", "return", "jump", "goto"
 COMMENT = "Managed by Warren: "
 _GENERAL_FIELDS = ("version", "protocol", "state")
+_PROTOCOLS = {"6": "tcp", "17": "udp", "vrrp": "112"}
 _RANGES_MAX = 500
 """A longer list, such as the networks of a country, takes too long to evaluate."""
 
@@ -171,7 +172,7 @@ def values_of(field: str, texts: Iterable[str]) -> Values:
         ports = (re.split("[-:]", text) for text in texts)
         return tuple((_port(each[0] or "0"), _port(each[-1] or "65535")) for each in ports)
     if field == "protocol":
-        return tuple({"6": "tcp", "17": "udp"}.get(text, text.lower()) for text in texts)
+        return tuple(_PROTOCOLS.get(text.lower(), text.lower()) for text in texts)
     return tuple(texts)
 
 

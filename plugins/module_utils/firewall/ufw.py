@@ -127,6 +127,9 @@ def required(needs: Needs) -> Iterator[Traffic]:
         command = f"ufw allow {port}/{protocol}"
         own = needs.address or ANYWHERE
         yield Traffic(command, "INPUT", protocol, port, "", own, own, is_external=True)
+    if needs.vrrp:
+        own = needs.address or ANYWHERE
+        yield Traffic(f"ufw allow to {own} proto vrrp", "INPUT", "vrrp", destination=own)
     if mesh := needs.mesh_network:
         command = f"ufw allow in on {needs.mesh_interface} from {mesh}"
         yield Traffic(command, interface=needs.mesh_interface, source=mesh, destination=mesh)

@@ -30,6 +30,7 @@ PATHS = (
     *("/etc/resolv.conf", "/run/systemd/resolve/stub-resolv.conf", "/usr/sbin/haproxy"),
     *("/usr/sbin/unbound", "/var/lib/unbound/warren", "/var/lib/warren/edge/current"),
     *("/var/lib/warren-dns", "/etc/warren/etcd.toml", "/etc/warren-etcd"),
+    "/etc/systemd/system/warren-keepalived.service",
 )
 
 

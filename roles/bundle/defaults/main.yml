@@ -23,6 +23,7 @@ warren_bundle_packages:
   - crun
   - haproxy
   - iproute2
+  - keepalived
   - kmod
   - nftables
   - unbound

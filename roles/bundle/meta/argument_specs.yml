@@ -43,6 +43,7 @@ argument_specs:
           - crun
           - haproxy
           - iproute2
+          - keepalived
           - kmod
           - nftables
           - unbound

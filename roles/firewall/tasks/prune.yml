@@ -10,6 +10,7 @@
     outgoing_tcp_ports: "{{ __firewall_needs.outgoing_tcp_ports | default([]) }}"
     udp_ports: "{{ __firewall_needs.udp_ports }}"
     edge: "{{ __firewall_needs.edge }}"
+    vrrp: "{{ __firewall_needs.vrrp | default(false) }}"
     border_port: "{{ __firewall_needs.border_port | default(0) }}"
     mesh_interface: "{{ warren_wireguard_interface }}"
     mesh_network: "{{ __firewall_needs.mesh_network }}"

@@ -11,6 +11,9 @@ __firewall_node:
   outgoing_tcp_ports: ["{{ warren_cluster_api_port }}", "{{ warren_cluster_join_port }}"]
   udp_ports: ["{{ warren_cluster_mesh_port }}"]
   edge: "{{ __firewall_answers.warren_ingress }}"
+  vrrp: >-
+    {{ __firewall_answers.warren_ingress
+       and warren_ingress_addresses | default([]) | warren.core.floating_addresses | length > 0 }}
   border_port: >-
     {{ (__firewall_answers.warren_cluster_border_port or 51821) if __firewall_answers.warren_node_border else 0 }}
   mesh_network: "{{ warren_cluster_mesh_network }}"

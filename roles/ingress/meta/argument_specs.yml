@@ -12,6 +12,16 @@ argument_specs:
         description: Whether this host serves the routes of services on ports 80 and 443.
         type: raw
         default: "{{ 'warren_edges' in group_names }}"
+      warren_ingress_addresses: &addresses
+        description: >-
+          The floating addresses, each of which one ingress node holds at a time. An entry is an IP address, or a
+          mapping with C(address) and optionally C(interface), C(router_id) and C(prefer).
+        type: raw
+        default: []
+      warren_ingress_takeover_hook: &hook
+        description: The path on the control node of a program that a node runs when it takes a floating address over.
+        type: path
+        default: ""
       warren_bundle:
         description: >-
           The offline bundle to install from, on the control node. If empty, hosts install from their package
@@ -32,6 +42,8 @@ argument_specs:
     author: [The Warren authors]
     options:
       warren_ingress: *ingress
+      warren_ingress_addresses: *addresses
+      warren_ingress_takeover_hook: *hook
       warren_node_proxies:
         description: Whether to install HAProxy for the service mesh, so that the host can run tasks with a proxy.
         type: raw

@@ -1,4 +1,7 @@
 ---
+- name: Give up the floating addresses
+  ansible.builtin.import_tasks: no_addresses.yml
+
 - name: Stop the ingress proxy
   ansible.builtin.systemd_service:
     name: warren-edge.service

@@ -24,4 +24,21 @@
           - file: /etc/systemd/system/warren-edge.service
             template: warren-edge.service.j2
             reload: warren-edge.service
+      # Nothing here restarts keepalived, because that would move the addresses. The worker reloads it.
+      - when: "{{ __ingress_addresses | length > 0 }}"
+        steps:
+          - packages: [keepalived]
+          - file: "{{ __ingress_keepalived_unit }}"
+            template: warren-keepalived.service.j2
+          - when: "{{ __ingress_hook_source | length > 0 }}"
+            steps:
+              - copy: "{{ {__ingress_hook: __ingress_hook_source} }}"
+                mode: "0700"
+              - file: "{{ __ingress_hook_unit }}"
+                template: warren-takeover.service.j2
+          - absent: ["{{ __ingress_hook }}", "{{ __ingress_hook_unit }}"]
+            when: "{{ __ingress_hook_source | length == 0 }}"
+          - file: "{{ __ingress_settings }}"
+            content: "{{ __ingress_addresses | to_nice_json }}\n"
+            restart: warren-worker.service
   register: __ingress_component

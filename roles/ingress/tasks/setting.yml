@@ -5,7 +5,7 @@
 - name: Update the node's ingress setting in the cluster
   warren.core.warren_node:
     context: "{{ warren_cluster_name }}"
-    name: "{{ ansible_facts.warren_host.member.name | default(warren_node_name | string) }}"
+    name: "{{ __ingress_node_name }}"
     edge: "{{ __ingress_enabled }}"
   delegate_to: localhost
   vars:
@@ -20,6 +20,12 @@
     - __ingress_enabled
     - "'warren-edge.service' not in ansible_facts.warren_host.running"
     - not ansible_check_mode or ansible_facts.warren_host.edge
+
+- name: Wait for the floating addresses, or remove the former ones
+  ansible.builtin.include_tasks: "{{ 'addresses.yml' if __ingress_addresses else 'no_addresses.yml' }}"
+  when:
+    - __ingress_enabled
+    - not ansible_check_mode if __ingress_addresses else __ingress_keepalived_unit in ansible_facts.warren_host.paths
 
 - name: Remove the ingress proxy from a former ingress node
   ansible.builtin.include_tasks: absent.yml

@@ -7,12 +7,32 @@
     quiet: true
   run_once: true
 
+# An address that answers is in use by another host, unless the cluster has it. A new cluster does not respond.
+- name: Look up the cluster's floating addresses
+  warren.core.warren_node_info:
+    context: "{{ warren_cluster_name }}"
+    stale: true
+  delegate_to: localhost
+  run_once: true
+  vars:
+    ansible_connection: warren.core.control_node
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+  register: __preflight_nodes
+  failed_when: false
+  when: >-
+    groups['warren_edges'] | default([]) | union([inventory_hostname]) | map('extract', hostvars)
+    | map(attribute='warren_ingress_addresses', default=[]) | select | length > 0
+
 - name: Check that the host meets the node requirements
   warren.core.warren_preflight:
     advertise_address: "{{ warren_advertise_address }}"
     tcp_ports: "{{ __preflight_manager_ports if 'warren_managers' in group_names else [] }}"
     udp_ports: ["{{ warren_cluster_mesh_port }}"]
     edge: "{{ __preflight_options.warren_ingress }}"
+    floating_addresses: "{{ __preflight_addresses }}"
+    known_addresses: >-
+      {{ __preflight_nodes.nodes | default([]) | map(attribute='description.floating_addresses', default=[])
+         | flatten | map(attribute='address') | list }}
     proxies: "{{ __preflight_options.warren_node_proxies }}"
     border_port: "{{ __preflight_border_port }}"
     networks: "{{ __preflight_networks | combine(__preflight_link_network) }}"
@@ -27,6 +47,7 @@
     foreign_firewalls: "{{ warren_preflight_foreign_firewalls }}"
     firewall:
       managed: "{{ __preflight_options.warren_manage_firewall }}"
+      vrrp: "{{ __preflight_addresses | length > 0 }}"
       public_address: "{{ warren_public_address | default('') }}"
       tcp_ports: "{{ __preflight_public_ports if 'warren_managers' in group_names else [] }}"
       outgoing_tcp_ports: ["{{ warren_cluster_api_port }}", "{{ warren_cluster_join_port }}"]

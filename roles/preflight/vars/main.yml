@@ -4,6 +4,10 @@ __preflight_options: >-
             warren_cluster_extra_task_networks=[], warren_manage_firewall=true, warren_firewall_zones=[],
             warren_ingress='warren_edges' in group_names, warren_node_proxies=true,
             warren_node_border=false, warren_cluster_border_port=0, warren_cluster_link_network='') }}
+__preflight_addresses: >-
+  {{ warren_ingress_addresses | default([])
+     | warren.core.floating_addresses(hook=warren_ingress_takeover_hook | default(''))
+     if __preflight_options.warren_ingress else [] }}
 __preflight_public_ports: >-
   {{ [warren_cluster_api_port, warren_cluster_join_port]
      + ([warren_gateway_port] if warren_gateway_port | int else []) }}

@@ -174,6 +174,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 def _show(options: Options, views: Sequence[NodeView]) -> int:
     has_portable = any(view.node.description.host_runtime.is_portable for view in views)
     has_devices = any(view.node.description.devices.groups for view in views)
+    has_floating = any(view.node.description.floating_addresses for view in views)
     headers = (
         "NAME",
         "ROLES",
@@ -184,10 +185,13 @@ def _show(options: Options, views: Sequence[NodeView]) -> int:
         "MEMORY",
         *(("DEVICES",) if has_devices else ()),
         "ADDRESS",
+        *(("FLOATING",) if has_floating else ()),
         *(("RUNTIME",) if has_portable else ()),
         "MESSAGE",
     )
-    row = partial(_row, with_runtime=has_portable, with_devices=has_devices)
+    row = partial(
+        _row, with_runtime=has_portable, with_devices=has_devices, with_floating=has_floating
+    )
     resources.table(kinds.NODE, headers, row)(options, views)
     if options.output == "table" and not options.quiet and (hint := _refresh_hint(views)):
         sys.stdout.flush()  # The hint must follow the table if both streams go to one pipe.
@@ -397,7 +401,11 @@ def systemd_units(roles: tuple[NodeRole, ...]) -> str:
 
 
 def _row(
-    view: NodeView, *, with_runtime: bool = False, with_devices: bool = False
+    view: NodeView,
+    *,
+    with_runtime: bool = False,
+    with_devices: bool = False,
+    with_floating: bool = False,
 ) -> tuple[str, ...]:
     node = view.node
     roles = ",".join(role.value for role in node.spec.roles)
@@ -412,6 +420,8 @@ def _row(
     unusable = (*(group.withheld for group in devices.groups), *devices.problems[:1])
     drivers = (each for each in node.description.custom_volume_drivers if each.problem)
     problems += (f"volume driver {each.name} is unavailable" for each in drivers)
+    floating = node.description.floating_addresses if state == NodeState.READY.value else ()
+    problems += (f"{each.address}: {each.problem}" for each in floating if each.problem)
     messages = (node.status.message, *problems, disk, *ports, runtime.message, *unusable)
     return (
         node.spec.name,
@@ -423,6 +433,7 @@ def _row(
         f"{memory(view.reserved_memory)}/{memory(node.description.memory)}",
         *((_devices(view),) if with_devices else ()),
         node.description.address or node.mesh.endpoint.rpartition(":")[0],
+        *((",".join(each.address for each in floating if each.held),) if with_floating else ()),
         *((_runtime(runtime),) if with_runtime else ()),
         "; ".join(filter(None, messages)),
     )

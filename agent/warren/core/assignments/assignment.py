@@ -14,7 +14,7 @@ from warren.core.assignments import border_tables, edge_tables, imported_traffic
 from warren.core.assignments.edge_tables import EdgeTables
 from warren.core.base import decisions, index
 from warren.core.base.index import TaskIndex
-from warren.core.cluster import mesh
+from warren.core.cluster import floating_addresses, mesh
 from warren.core.images import copies
 from warren.core.placement import eligibility
 from warren.core.traffic import network_policy, pins, port_lists, shares, slot_names
@@ -28,6 +28,7 @@ from warren.model.assignments import (
 from warren.model.clusters import ClusterSpec
 from warren.model.edges import EdgeTable
 from warren.model.errors import NotFound
+from warren.model.floating_addresses import FloatingMember
 from warren.model.jobs import OneOff
 from warren.model.links import BorderTable
 from warren.model.nodes import Node, NodeState
@@ -54,6 +55,7 @@ class Assignments:
     one_offs: Mapping[str, OneOff] = field(default_factory=dict)
     edges: EdgeTables = EdgeTables()
     borders: border_tables.BorderTables = field(default_factory=dict)
+    floating_members: tuple[FloatingMember, ...] = ()
 
     @property
     def state(self) -> ClusterState:
@@ -105,6 +107,7 @@ class Assignments:
             edge=EdgeTable(thumbprint=self.edge.thumbprint) if node.spec.edge else None,
             images=self.images_of(node_id),
             border=self.borders.get(node_id, BorderTable()) if node.spec.border else None,
+            floating_members=self.floating_members if floating_addresses.is_member(node) else (),
         )
 
     def images_of(self, node_id: str) -> tuple[ImageSource, ...]:
@@ -353,7 +356,7 @@ def endpoint(
 
 
 def _with_nodes(assignments: Assignments, old: ClusterState) -> Assignments:
-    """Updates the peers, border tables, managers and MTU, which were computed for `old`.
+    """Updates the parts that depend on the nodes, which were computed for `old`.
 
     Unchanged ones keep their object identity.
     """
@@ -363,6 +366,7 @@ def _with_nodes(assignments: Assignments, old: ClusterState) -> Assignments:
     spec = state.cluster.spec
     peers: dict[str, Peer | None] = {}
     is_same_mtu = old.cluster is state.cluster
+    members, has_same_members = assignments.floating_members, True
     borders = assignments.borders
     if old.peerings is not state.peerings:
         borders = border_tables.build(state.peerings, borders)
@@ -373,11 +377,16 @@ def _with_nodes(assignments: Assignments, old: ClusterState) -> Assignments:
         if peer != assignments.peers.get(node_id):
             peers[node_id] = peer
         is_same_mtu &= _underlay_mtu(old.nodes.get(node_id)) == _underlay_mtu(node)
+        versions = (old.nodes.get(node_id), node)
+        has_same_members &= not any(map(floating_addresses.is_member, versions))
     managers = tuple(manager_address(spec, node) for node in state.managers())
     return replace(
         assignments,
         peers=maps.updated(assignments.peers, peers),
         borders=borders,
+        floating_members=(
+            members if has_same_members else floating_addresses.members(state.nodes.values())
+        ),
         managers=assignments.managers if managers == assignments.managers else managers,
         mtu=assignments.mtu if is_same_mtu else mesh.mtu(spec, state.nodes.values()),
     )

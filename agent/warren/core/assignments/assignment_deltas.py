@@ -40,6 +40,8 @@ def affected_nodes(sent: Assignments, newest: Assignments) -> frozenset[str] | N
             return None
     found = set(maps.changed_keys(sent.tasks.tasks_on, newest.tasks.tasks_on))
     found.update(maps.changed_keys(sent.borders, newest.borders))
+    if sent.floating_members != newest.floating_members:
+        found.update(each.node_id for each in (*sent.floating_members, *newest.floating_members))
     changed = maps.changed_keys(old.nodes, state.nodes)
     found.update(each for each in changed if not _have_same_node_settings(sent, newest, each))
     for _, was, volume in maps.changes(old.volumes, state.volumes):
@@ -153,6 +155,7 @@ def _changed_settings(sent: Assignments, newest: Assignments, node_id: str) -> A
         and _have_same_cluster_settings(sent, newest)
         and _have_same_images(sent, newest, node_id)
         and sent.borders.get(node_id) is newest.borders.get(node_id)
+        and sent.floating_members == newest.floating_members
     ):
         return None
     after = newest.settings(node_id)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from datetime import datetime
 
 from warren.core.base import names
+from warren.core.cluster import floating_addresses
 from warren.core.jobs import runs
 from warren.core.placement import affinity_filters, eligibility, loads, scheduler
 from warren.core.placement.headroom import Headroom
@@ -92,6 +93,7 @@ def of_node(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tup
     everywhere = {each.spec.name for each in state.services.values() if each.spec.is_global}
     moving = drains.planned_outcomes(state, node)  # The simulation does not move volumes.
     lines += tuple(f"{task}  {outcome}" for task, outcome in sorted(moving.items()))
+    lines += tuple(_addresses(state, node)) if is_leaving else ()
     for service in _placement_order(state, here if is_leaving else everywhere, now, new_id):
         if len(lines) > PLAN_LINES_MAX:
             return (*lines[:PLAN_LINES_MAX], TRUNCATED)
@@ -100,6 +102,15 @@ def of_node(state: ClusterState, name: str, now: datetime, new_id: NewId) -> tup
     if is_leaving:
         lines += tuple(_remaining(after, node, lines))[:PLAN_LINES_MAX]
     return lines or (NO_CHANGE,)
+
+
+def _addresses(state: ClusterState, node: Node) -> Iterator[str]:
+    name = node.spec.name
+    for address, leaves in floating_addresses.handovers(node, state.nodes.values()):
+        if leaves:
+            yield f"{address}  leaves {name}, which ends its open connections"
+        else:
+            yield f"{address}  stays on {name}: no other ingress node can take it over"
 
 
 def _placement_order(

@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from warren.core.base import amounts, names
 from warren.core.base.image_pulls import PullResults
+from warren.core.cluster import floating_addresses
 from warren.core.images import views as image_views
 from warren.core.placement import capacity, disruptions, eligibility, pinning, slots
 from warren.core.placement.headroom import Headroom
@@ -23,7 +24,7 @@ from warren.state.cluster import ClusterState
 def remaining_tasks(
     state: ClusterState, node: Node, pulled: PullResults | None = None
 ) -> tuple[Departure, ...]:
-    """Returns the tasks per service, the volumes and the images that have yet to leave the node."""
+    """Returns the tasks per service, volumes, images and addresses that have yet to leave."""
     if not eligibility.is_leaving(node):
         return ()
     by_service: dict[str, list[Task]] = {}
@@ -42,7 +43,12 @@ def remaining_tasks(
         Departure(service="", tasks=0, reason=f"image {image.label} has no other copy yet")
         for image in image_views.awaited_by_drain(state, node)
     )
-    return *services, *volumes, *copies
+    addresses = (
+        Departure(service="", tasks=0, reason=f"address {address} has not moved yet")
+        for address, leaves in floating_addresses.handovers(node, state.nodes.values())
+        if leaves
+    )
+    return *services, *volumes, *copies, *addresses
 
 
 def moving_volumes(state: ClusterState, node: Node) -> tuple[str, ...]:

@@ -19,6 +19,7 @@ class Kind(Enum):
     CLUSTER = "cluster"
     MANAGER = "manager"
     NODE = "node"
+    ADDRESS = "address"
     VOLUME = "volume"
     BACKUP = "backup"
     SERVICE = "service"

@@ -12,6 +12,7 @@ from warren.core.problems import (
     control_plane,
     extensions,
     federation,
+    floating_addresses,
     jobs,
     nodes,
     notifications,
@@ -32,6 +33,7 @@ def find(state: ClusterState, facts: ManagerFacts, now: datetime) -> tuple[Probl
     found = (
         *control_plane.find(state, facts, now),
         *nodes.find(state, now),
+        *floating_addresses.find(state, now),
         *volumes.find(state, now),
         *backups.find(state, now),
         *services.find(state, now),

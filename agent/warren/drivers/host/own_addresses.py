@@ -4,9 +4,10 @@ import socket
 
 
 def is_local(address: str) -> bool:
-    """Returns True if the IPv4 address is on one of this host's interfaces."""
+    """Returns True if the address is on one of this host's interfaces."""
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
     try:
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
+        with socket.socket(family, socket.SOCK_DGRAM) as probe:
             probe.connect((address, 9))  # This selects a source address, and sends nothing.
             return bool(probe.getsockname()[0] == address)
     except OSError:

@@ -36,10 +36,11 @@ from warren.model.errors import (
     NotFound,
     WarrenError,
 )
+from warren.model.floating_addresses import FloatingAddress
 from warren.model.host_runtimes import HostRuntime
 from warren.model.identity_ca import IdentityReport
 from warren.model.links import BorderReport
-from warren.model.nodes import HeldPort, Node, NodeDescription, NodeState
+from warren.model.nodes import REMOVED, HeldPort, Node, NodeDescription, NodeState
 from warren.model.protection import ProtectionPolicy
 from warren.model.reserved_ports import ReservedPort
 from warren.model.security import Allowances
@@ -65,6 +66,7 @@ _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
         protection=ProtectionPolicy(),
         public_address="",
         keepalive_peers="",
+        floating_addresses=(),
     ),
     lambda node: replace(
         node,
@@ -82,7 +84,7 @@ _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
 """The functions that strip node fields unknown to older managers, newest fields first."""
 _REPORT_KINDS = frozenset(
     {"conditions", "host_runtime", "devices", "features", "edge", "ca_followed", "identity_report"}
-    | {"reserved_ports", "volume_drivers", "volume_report"}
+    | {"reserved_ports", "volume_drivers", "volume_report", "floating_addresses"}
 )
 """The worker messages that are only recorded in the session."""
 _RESPONSE_KINDS = frozenset(
@@ -198,7 +200,7 @@ class Dispatcher:
         state = await self._context.store.barrier()
         node = state.nodes.get(node_id)
         if node is None:
-            raise NotFound(f"node {node_id} is not in the cluster: it was removed")
+            raise NotFound(f"node {node_id} is not in the cluster: {REMOVED}")
         commands = [
             *self._hello_commands(node, hello),
             *mesh_keys.source_address_commands(node, peer),
@@ -378,6 +380,11 @@ def _record_report(
                 convert.from_message(p, ReservedPort) for p in message.reserved_ports.ports
             )
             session.description = replace(session.description, reserved_ports=ports)
+            session.description_changed.set()
+        case "floating_addresses":
+            reported = message.floating_addresses.addresses
+            addresses = tuple(convert.from_message(each, FloatingAddress) for each in reported)
+            session.description = replace(session.description, floating_addresses=addresses)
             session.description_changed.set()
         case "volume_drivers":
             drivers = convert.from_message(message.volume_drivers, NodeVolumeDrivers)

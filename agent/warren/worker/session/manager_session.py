@@ -27,10 +27,11 @@ from warren.model.conditions import NodeCondition
 from warren.model.devices import NodeDevices
 from warren.model.edges import EdgeReport
 from warren.model.errors import InvalidInput, WarrenError
+from warren.model.floating_addresses import FloatingAddress
 from warren.model.host_runtimes import HostRuntime
 from warren.model.identity_ca import IdentityRequest, IdentityTrust, IssuedIdentity
 from warren.model.links import BorderReport
-from warren.model.nodes import HeldPort
+from warren.model.nodes import REMOVED, HeldPort
 from warren.model.reserved_ports import ReservedPort
 from warren.model.tasks import TaskStatus
 from warren.model.volume_drivers import NodeVolumeDrivers
@@ -90,6 +91,11 @@ class SessionContext:
     volume_drivers: LatestValue[NodeVolumeDrivers]
     requests: RequestServer
     volume_reports: LatestValue[VolumeReport] = field(default_factory=LatestValue)
+    floating_addresses: LatestValue[tuple[FloatingAddress, ...]] = field(
+        default_factory=LatestValue
+    )
+    removed: Callable[[], None] = lambda: None
+    """Is called whenever a manager says that the node is no longer in the cluster."""
     several_starting: Callable[[], bool] = lambda: False
     """Returns True if several tasks are starting on this node."""
 
@@ -212,6 +218,8 @@ class ManagerSession:
             self._search = leader_discovery.redirect(self._search, leader)
             return
         self._log_failure(target, reason)
+        if reason.endswith(REMOVED):
+            self._context.removed()
         self._search = leader_discovery.fail(self._search)
 
     def _learn_managers(self, managers: tuple[ManagerAddress, ...]) -> None:
@@ -314,6 +322,7 @@ class ManagerSession:
                 group.create_task(self._send_devices(sender)),
                 group.create_task(self._send_features(sender)),
                 group.create_task(self._send_reserved_ports(sender)),
+                group.create_task(self._send_floating_addresses(sender)),
                 group.create_task(self._send_volume_drivers(sender)),
                 group.create_task(self._send_volume_reports(sender)),
                 group.create_task(self._request_identities(sender)),
@@ -506,6 +515,13 @@ class ManagerSession:
             ports = map(convert.to_message, await self._context.reserved_ports.wait_update())
             message = warren_pb2.ReservedPorts(ports=ports)
             await sender.send(warren_pb2.WorkerMessage(reserved_ports=message))
+
+    async def _send_floating_addresses(self, sender: "_Sender") -> None:
+        """Sends changed addresses. If they are lost with the session, the next Hello has them."""
+        while True:
+            found = map(convert.to_message, await self._context.floating_addresses.wait_update())
+            message = warren_pb2.FloatingAddresses(addresses=found)
+            await sender.send(warren_pb2.WorkerMessage(floating_addresses=message))
 
     async def _send_volume_drivers(self, sender: "_Sender") -> None:
         """Sends changed drivers. If they are lost with the session, the next Hello has them."""

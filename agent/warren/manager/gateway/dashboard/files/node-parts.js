@@ -66,6 +66,12 @@ export function Devices({node}) {
     ${problems.map(problem => html`<div key=${problem} class="why">${problem}</div>`)}`;
 }
 
+// The last report of an unreachable node would name a second holder.
+export const floatingAddresses = node => isUnreachable(node) ? [] : node.description.floating_addresses || [];
+
+export const FloatingAddresses = ({of}) => of.map(each => html`<div key=${each.address}>
+  ${each.held ? "holds" : "standby for"} ${each.address} <span class="why">${each.problem}</span></div>`);
+
 export function Runtime({runtime}) {
   if (runtime.name !== "portable") return runtime.name;
   if (!runtime.updated) {

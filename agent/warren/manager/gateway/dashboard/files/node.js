@@ -10,8 +10,8 @@ import {UsageCharts} from "./charts.js";
 import {useNodeLoads} from "./node-loads.js";
 import {TaskTable} from "./task-table.js";
 import {
-  ConditionState, Cpus, Devices, DrainStatus, Memory, NodeActions, NodeState, Runtime, hasDevices, isActive,
-  isUnreachable,
+  ConditionState, Cpus, Devices, DrainStatus, FloatingAddresses, Memory, NodeActions, NodeState, Runtime,
+  floatingAddresses, hasDevices, isActive, isUnreachable,
 } from "./node-parts.js";
 
 export function Node({name}) {
@@ -28,6 +28,7 @@ export function Node({name}) {
 function Summary({node}) {
   const load = useNodeLoads().get(node.name);
   const roles = [...node.roles, node.leader && "leader", node.edge && "edge", node.border && "border"];
+  const floating = floatingAddresses(node);
   return html`
     <div class="headline"><${NodeState} node=${node} /></div>
     <${NodeActions} node=${node} />
@@ -35,6 +36,7 @@ function Summary({node}) {
       ["Roles", roles.filter(Boolean).join(", ")],
       ["Availability", isActive(node) ? "active" : html`<${DrainStatus} node=${node} />`],
       ["Drain deadline", node.drain_deadline && html`<${Time} at=${node.drain_deadline} />`],
+      ["Floating addresses", floating.length > 0 && html`<${FloatingAddresses} of=${floating} />`],
       ["CPUs", html`<${Cpus} node=${node} load=${load} />`],
       ["Memory", html`<${Memory} node=${node} load=${load} />`],
       ["GPUs, devices", hasDevices(node) && html`<${Devices} node=${node} />`],

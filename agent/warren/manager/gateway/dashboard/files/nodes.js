@@ -8,7 +8,8 @@ import {ListPage, RadioGroup} from "./lists.js";
 import {ReadOnlyNotice} from "./actions.js";
 import {useNodeLoads} from "./node-loads.js";
 import {
-  ConditionState, Cpus, Devices, DrainStatus, Memory, NodeActions, NodeState, Runtime, hasDevices, isActive,
+  ConditionState, Cpus, Devices, DrainStatus, FloatingAddresses, Memory, NodeActions, NodeState, Runtime,
+  floatingAddresses, hasDevices, isActive,
 } from "./node-parts.js";
 
 const STATES = [["", "all"], ["ready", "ready"], ["down", "down"]];
@@ -48,6 +49,7 @@ function Status({node}) {
     ${problems.map(each => html`<div key=${each.subsystem}>
       <${ConditionState} condition=${each} label=${`${each.subsystem} is ${each.state}`} />
       ${" "}<span class="why">${each.message}</span></div>`)}
+    <${FloatingAddresses} of=${floatingAddresses(node).filter(each => each.held || each.problem)} />
     ${!isActive(node) && html`<${DrainStatus} node=${node} />`}`;
 }
 

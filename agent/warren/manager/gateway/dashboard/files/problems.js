@@ -10,8 +10,10 @@ import {Pagination, Search, Section} from "./lists.js";
 const ROWS = 20;
 const SEVERITY_CLASSES = {critical: "bad", warning: "busy", info: "still"};
 // The pages of the kinds whose problems are not explained on the page of one object.
-const PAGES = {cluster: "/cluster", manager: "/cluster", identity: "/identities", credential: "/access", image: "/images",
-  notification: "/cluster"};
+const PAGES = {
+  cluster: "/cluster", manager: "/cluster", address: "/nodes", identity: "/identities", credential: "/access",
+  image: "/images", notification: "/cluster",
+};
 
 // Any change can cause a problem, and so can the passing of time.
 export function useProblems() {

@@ -1,0 +1,1 @@
+"""Operates keepalived, which moves floating addresses between the ingress nodes."""
