@@ -76,6 +76,7 @@ class FileScheduler(LoadFileScheduling):  # type: ignore[misc]  # xdist has no t
 def private_network(
     crun: Path,
     haproxies: Mapping[str, Path],
+    keepaliveds: Mapping[str, Path],
     apparmor_parser: Path,
     unpacked_etcd: None,
     oldest_nft: Path,
@@ -168,6 +169,12 @@ def trixie_containerd(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def crun(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Returns crun from the Debian release whose hosts use it."""
     return debs.program("crun", tmp_path_factory.mktemp("crun"))
+
+
+@pytest.fixture(scope="session")
+def keepaliveds() -> Mapping[str, Path]:
+    """Returns the packages of keepalived, by Debian release."""
+    return {release: debs.fetched("keepalived", release) for release in ("bookworm", "trixie")}
 
 
 @pytest.fixture(scope="session")

@@ -35,14 +35,19 @@ def program(package: str, directory: Path, path: str = "", release: str = RELEAS
 
     `path` is the program's path in the package, and defaults to usr/bin/PACKAGE.
     """
-    for deb in fetched(package, release).glob("*.deb"):
+    return unpacked(fetched(package, release), directory / package, path, release)
+
+
+def unpacked(place: Path, command: Path, path: str, release: str) -> Path:
+    """Does the same as `program`, for a directory that `fetched` has returned."""
+    directory, package = command.parent, command.name
+    for deb in place.glob("*.deb"):
         commands.run(["dpkg-deb", "--extract", str(deb), str(directory)])
     system = next(base.ready(release).glob("usr/lib/*-gnu"))
     own = directory / "usr/lib" / system.name
     (loader,) = system.glob("ld-linux*")
-    command = directory / package
     # HAProxy's master reloads by executing its argv[0].
-    options = f"--argv0 {command} --library-path {own}:{system}"
+    options = f"--argv0 {command} --library-path {own}:{directory}/lib/{system.name}:{system}"
     words = f"{loader} {options} {directory}/{path or f'usr/bin/{package}'}"
     command.write_text(f'#!/bin/sh\nexec {words} "$@"\n')
     command.chmod(0o755)

@@ -11,6 +11,7 @@ import pytest
 FAMILIES = (
     ("crun", "runc"),
     ("haproxy3.0", "haproxy2.6"),
+    ("keepalived2.3", "keepalived2.2"),
     ("raft", "etcd"),
     ("ranges", "chains", "linear"),
     ("nft", "oldest", "legacy"),

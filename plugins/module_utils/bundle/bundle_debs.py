@@ -26,6 +26,8 @@ KEYRING = "debian-archive-keyring.gpg"
 
 # Every Debian host that Ansible can manage has these packages, so the bundle omits them.
 BASE = ("apt", "openssh-server", "python3", "systemd-sysv")
+# Otherwise, apt would choose usrmerge, whose dependency perl is missing on a minimal host.
+BASE_OF = {"bookworm": ("usr-is-merged",)}
 
 INSTALL = ("install", "--yes", "--no-install-recommends")
 
@@ -54,7 +56,7 @@ class PrivateApt:
         self._copy_keyring()
         self.config.write_text(self._config(), encoding="utf-8")
         self._update([release])
-        base = self._would_install([*self._required(), *BASE])
+        base = self._would_install([*self._required(), *BASE, *BASE_OF.get(self.release, ())])
         self.base = self._as_installed({package[0] for package in base})
         self._update([release, *updates])
         self._set_status(self.base)

@@ -56,6 +56,8 @@ PROGRAMS = {
         )
     },
     **{f"libexec/cni/{name}": f"/usr/lib/cni/{name}" for name in ("host-local", "loopback", "ptp")},
+    # keepalived does not start without this file, which it also looks for next to itself.
+    "bin/keepalived.config-opts": "/etc/keepalived/keepalived.config-opts",
 }
 WHEEL_LIBRARIES = (
     *("libdl.so.2", "libgcc_s.so.1", "libm.so.6", "libpthread.so.0", "libresolv.so.2"),
@@ -78,7 +80,7 @@ UNUSED_MODULES = re.compile(
 )
 CANDIDATES = re.compile(
     rf"/usr/(s?bin/|lib/cni/(host-local|loopback|ptp)$|lib/{PYTHON}/|lib/[^/]+-gnu/[^/]+$|"
-    r"share/doc/[^/]+(/copyright)?$)"
+    r"share/doc/[^/]+(/copyright)?$)|/etc/keepalived/keepalived.config-opts$"
 )
 MODIFIED_AT = 1577836800
 

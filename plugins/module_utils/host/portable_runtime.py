@@ -111,7 +111,8 @@ def relocate(directory: Path) -> None:
     (loader,) = directory.glob("lib/ld-linux-*")
     loader.write_bytes(isolated_loader(loader.read_bytes(), directory))
     (directory / "ld").symlink_to(loader.relative_to(directory))
-    for program in (*directory.glob("bin/*"), *directory.glob("libexec/cni/*")):
+    paths = (*directory.glob("bin/*"), *directory.glob("libexec/cni/*"))
+    for program in (each for each in paths if each.suffix != ".config-opts"):
         with program.open("r+b") as file:
             found = INTERPRETER.search(file.read(HEADER_BYTES))
             if not found:

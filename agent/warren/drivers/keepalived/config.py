@@ -57,15 +57,17 @@ Interfaces = Mapping[str, str]
 """The name of the interface for each of the host's addresses, which have a prefix length."""
 
 
-def render(election: Election, interfaces: Interfaces, directory: Path) -> dict[str, str]:
-    """Returns the files by name. Raises DriverError if no interface has the advertised address."""
+def render(
+    election: Election, interfaces: Interfaces, directory: Path, programs: Path
+) -> dict[str, str]:
+    """Returns the files by name. Raises DriverError if no interface has the advertised address.
+
+    `programs` is the real path of /bin, because keepalived disables a script behind a link.
+    """
     own = (name for each, name in interfaces.items() if each.startswith(f"{election.source}/"))
     if not (link := next(own, "")):
         raise DriverError(f"no interface has the advertised address {election.source}")
-    devices = {
-        each: f"{each.prefix} dev {each.interface or _interface_for(each, interfaces) or link}"
-        for each in election.instances
-    }
+    devices = {each: _devices(each, interfaces, link) for each in election.instances}
     lines = [
         *_block(
             "global_defs",
@@ -79,51 +81,58 @@ def render(election: Election, interfaces: Interfaces, directory: Path) -> dict[
         ),
         *_block(
             "vrrp_script proxy",
-            f'script "/bin/bash {directory}/check"',
+            f'script "{programs}/bash {directory}/check"',
             *("interval 1", "timeout 3", "fall 2", "rise 2", f"weight -{election.proxy_penalty}"),
         ),
     ]
-    for instance, device in devices.items():
-        lines += _instance(election, instance, link, device, directory)
+    for instance, added in devices.items():
+        hook = _hook(instance, programs) if instance.has_hook else ()
+        lines += _instance(election, instance, added, directory, f"interface {link}", *hook)
     return {
         "check": CHECK,
-        "release": "".join(f"address delete {device}\n" for device in devices.values()),
+        "release": "".join(
+            f"address delete {each}\n" for added in devices.values() for each in added
+        ),
         "keepalived.conf": "\n".join((*lines, "")),
     }
 
 
 def _instance(
-    election: Election, instance: Instance, link: str, device: str, directory: Path
+    election: Election, instance: Instance, added: Sequence[str], directory: Path, *options: str
 ) -> Iterator[str]:
     name = f"warren_{instance.address}"
-    is_ipv4 = ip_address(instance.address).version == 4
     yield from _block(f"track_file {name}", f"file {directory}/{instance.address}.penalty")
     yield from _block(
         f"vrrp_instance {name}",
-        *("state BACKUP", f"interface {link}", f"virtual_router_id {instance.router_id}"),
+        *("state BACKUP", *options, f"virtual_router_id {instance.router_id}"),
         *(f"priority {instance.priority}", "advert_int 0.5"),
         *(f"unicast_src_ip {election.source}", "check_unicast_src"),
-        # Without a peer, keepalived would use multicast. Nothing answers for a network's address.
-        *_block("unicast_peer", *(election.peers or (election.source,))),
-        *_block("virtual_ipaddress" if is_ipv4 else "virtual_ipaddress_excluded", device),
+        # Without a peer, keepalived would use multicast, which other routers might obey.
+        *_block("unicast_peer", *(election.peers or ("127.0.0.1",))),
+        *_block("virtual_ipaddress", added[0]),
+        *(_block("virtual_ipaddress_excluded", *added[1:]) if added[1:] else ()),
         *_block("track_script", "proxy"),
         *_block("track_file", f"{name} weight -1"),
-        *(_hook(instance) if instance.has_hook else ()),
     )
 
 
-def _hook(instance: Instance) -> Iterator[str]:
+def _hook(instance: Instance, programs: Path) -> Iterator[str]:
     """Also runs the hook when a second holder steps down, because that one may have run it last."""
     events = {"start": ("master", "master_rx_lower_pri"), "stop": ("backup", "fault", "stop")}
     for verb, names in events.items():
-        command = f"/bin/systemctl --no-block {verb} {instance.hook_unit}"
+        command = f"{programs}/systemctl --no-block {verb} {instance.hook_unit}"
         yield from (f'notify_{name} "{command}"' for name in names)
 
 
-def _interface_for(instance: Instance, interfaces: Interfaces) -> str:
+def _devices(instance: Instance, interfaces: Interfaces, link: str) -> tuple[str, ...]:
+    """Returns what the holder adds. Advertisements need an IPv4 address, so IPv6 gets a dummy."""
     address = ip_address(instance.address)
     others = (each for each in interfaces if each != instance.prefix)
-    return next((interfaces[each] for each in others if address in ip_interface(each).network), "")
+    found = (interfaces[each] for each in others if address in ip_interface(each).network)
+    device = f"{instance.prefix} dev {instance.interface or next(found, link)}"
+    if address.version == 4:
+        return (device,)
+    return f"127.112.0.{instance.router_id}/32 dev lo", device
 
 
 def _block(head: str, *lines: str) -> Iterator[str]:

@@ -35,7 +35,8 @@ class Keepalived:
 
     async def apply(self, election: Election) -> None:
         """Starts keepalived, or reloads it, which moves no address. Set the penalties first."""
-        for name, text in config.render(election, await _interfaces(), self._directory).items():
+        interfaces, programs = await _interfaces(), Path("/bin").resolve()  # noqa: ASYNC240 - a local link
+        for name, text in config.render(election, interfaces, self._directory, programs).items():
             self._write(name, text)
         await self._control("reload-or-restart", UNIT)
 

@@ -28,6 +28,7 @@ INTERVAL_SECONDS = 1.0
 _PEERS_PROBED = 5
 _STARTUP_ROUNDS = 5
 """The rounds within which a new keepalived has either heard the holder or taken over."""
+_STARTS_MAX = 3
 _PROBE_TIMEOUT = timedelta(milliseconds=800)
 _PROBE_BYTES = 64
 
@@ -73,6 +74,8 @@ class FloatingAddressController:
         self._applied: Election | None = None
         self._rounds = 0
         """The number of rounds since keepalived got its configuration."""
+        self._starts = 0
+        """The number of consecutive rounds in which keepalived had to be started."""
         self.current = tuple(
             FloatingAddress(
                 address=each.address, held=keepalived.holds(each), since=now(), pending=True
@@ -137,10 +140,13 @@ class FloatingAddressController:
             peers=tuple(each.address for each in members if each is not own),
             proxy_penalty=decisions.PROXY_DOWN,
         )
-        if election != self._applied or not keepalived.is_running():
+        self._starts = 0 if keepalived.is_running() else self._starts + 1
+        if election != self._applied or self._starts:
             await keepalived.apply(election)
             self._applied, self._rounds = election, 0
         self._rounds += 1
+        if self._starts > _STARTS_MAX:
+            raise DriverError("it keeps stopping")
 
     async def _report(
         self, instance: Instance, before: FloatingAddress, problem: str
