@@ -4,7 +4,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-LIBRARIES = ("apprise", "warren.manager.notifier", "cel_expr_python", "jsonschema_rs", "warren.sdk")
+LIBRARIES = (
+    *("apprise", "cel_expr_python", "jsonschema_rs"),
+    *("warren.manager.notifier", "warren.sdk", "warren.drivers.keepalived"),
+)
 PROGRAM = """
 import asyncio, importlib, pkgutil, sys
 

@@ -17,6 +17,7 @@ from warren.model.certificates import Certificate, CertificateFacts
 from warren.model.clusters import Cluster, ClusterSpec, JoinToken
 from warren.model.conditions import ConditionState, NodeCondition, Subsystem
 from warren.model.features import ALL_FEATURES
+from warren.model.floating_addresses import FloatingAddress
 from warren.model.host_runtimes import HostRuntime, RuntimeName
 from warren.model.jobs import Calendar, JobPolicy, RunState
 from warren.model.leases import Lease
@@ -158,6 +159,13 @@ def a_node(
         status=NodeStatus(state=state, since=NOON, message=message, silent_since=silent_since),
         joined_at=NOON,
     )
+
+
+def a_floating_node(name: str = "w1", **report: Any) -> Node:
+    """Builds an ingress node with this report on the floating address 192.0.2.100."""
+    node = a_node(name, edge=True)
+    reports = (FloatingAddress(**{"address": "192.0.2.100", "since": NOON, **report}),)
+    return replace(node, description=replace(node.description, floating_addresses=reports))
 
 
 def a_spec(name: str = "web", **values: Any) -> ServiceSpec:

@@ -210,6 +210,21 @@ def test_rules_are_added_last_through_a_reload_and_are_removed(name: str, tmp_pa
     assert not packet_filters.has_own_rules()
 
 
+@pytest.mark.parametrize("name", ["Oracle", "nft policies"])
+def test_vrrp_is_allowed_only_while_it_is_needed(name: str, tmp_path: Path) -> None:
+    saved, floating = boot(tmp_path, BLOCKING[name]), NEEDS._replace(vrrp=True)
+    apply(packet_filters.load().additions(NEEDS))
+    before = saved.read_text()
+    assert packet_filters.load().gaps(floating) != []
+
+    apply(packet_filters.load().additions(floating))
+    boot(tmp_path, saved.read_text())
+
+    assert packet_filters.load().gaps(floating) == []
+    apply(packet_filters.load().removals(NEEDS))
+    assert (saved.read_text(), "protocol 112" in loaded()) == (before, False)
+
+
 @pytest.mark.parametrize("name", ["Oracle", "policies", "nft policies"])
 def test_the_host_reaches_its_own_dns_address(name: str, tmp_path: Path) -> None:
     run(f"ip address add {HOST_ADDRESS}/32 dev lo")

@@ -106,27 +106,13 @@ def reports() -> dict[str, dict[str, object]]:
     }
 
 
-def wait_settled() -> None:
-    """Waits until all nodes are up, and could take the address over."""
-
-    def is_settled() -> bool:
-        done = CLUSTER.attempt("warren", "node", "ls", "-o", "json")
-        nodes = json.loads(done.stdout) if done.returncode == 0 else []
-        is_up = bool(nodes) and all(n["state"] == "ready" and not n["silent_since"] for n in nodes)
-        penalty = f"cat /run/warren/keepalived/{ADDRESS}.penalty 2> /dev/null; true"
-        return is_up and all(CLUSTER.ssh(host, penalty) == "0" for host in CLUSTER.hosts)
-
-    wait_until(is_settled, seconds=180)
-    wait_until(lambda: floating.status(ADDRESS) == 200, seconds=60)
-
-
 @contextmanager
 def staying() -> Iterator[None]:
     """Checks that no node takes an address over during the block."""
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     before = holder(), floating.takeovers(CLUSTER)
     yield
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     assert (holder(), floating.takeovers(CLUSTER)) == before
 
 
@@ -203,7 +189,7 @@ def test_the_holder_keeps_its_own_source_address(cluster: Cluster) -> None:
 
 
 def test_a_drain_waits_for_the_address_and_the_last_node_keeps_it(cluster: Cluster) -> None:
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     first = holder()
     assert f"{ADDRESS}  leaves {first}" in cluster.warren("node", "drain", first, "--dry-run")
 
@@ -227,7 +213,7 @@ def test_a_drain_waits_for_the_address_and_the_last_node_keeps_it(cluster: Clust
 def test_the_address_survives_a_power_cut_and_does_not_return(
     cluster: Cluster, *, has_quorum: bool
 ) -> None:
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     lost = holder()
     for host in () if has_quorum else others(lost):
         cluster.ssh(host, "systemctl stop warren-manager")
@@ -239,12 +225,12 @@ def test_the_address_survives_a_power_cut_and_does_not_return(
     cluster.fleet("start", lost)
     for host in others(lost):
         cluster.ssh(host, "systemctl start warren-manager")
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     assert floating.holders(cluster, ADDRESS) == successor
 
 
 def test_a_holder_without_the_mesh_hands_over(cluster: Cluster) -> None:
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     host = holder()
 
     with dropping("udp dport 51820", host):
@@ -259,7 +245,7 @@ def test_the_address_stays_if_all_nodes_lose_the_mesh(cluster: Cluster) -> None:
 
 
 def test_two_holders_fail_the_playbook_and_end_with_the_partition(cluster: Cluster) -> None:
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     standby = others(holder())[0]
     cut = f"ip saddr {{ {', '.join(map(cluster.address, others(standby)))} }} ip protocol 112"
 
@@ -284,7 +270,7 @@ def test_two_holders_fail_the_playbook_and_end_with_the_partition(cluster: Clust
     ],
 )
 def test_one_holder_remains_after_a_fault_of_keepalived(cluster: Cluster, fault: str) -> None:
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     host, before = holder(), floating.takeovers(cluster)
 
     cluster.ssh(host, fault)
@@ -335,7 +321,7 @@ def test_further_addresses_prefer_their_nodes_and_run_the_hook(
     (hook := tmp_path / "hook").write_text(HOOK)
     for number, host in enumerate(cluster.hosts, 1):
         cluster.ssh(host, f"ip address replace fd77:1::{number}/64 dev host0 nodad")
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     first = holder()
     addresses = [
         ADDRESS,
@@ -357,7 +343,7 @@ def test_further_addresses_prefer_their_nodes_and_run_the_hook(
     ("script", "reason"), [("exit 3", "failed with status 3"), ("sleep 300", "timed out")]
 )
 def test_a_failing_hook_is_reported_and_retried(cluster: Cluster, script: str, reason: str) -> None:
-    wait_settled()
+    floating.wait_settled(CLUSTER)
     old = holder()
     for host in cluster.hosts:
         cluster.ssh(host, f"echo '{script}' > hook-does")
@@ -381,7 +367,7 @@ def test_removed_addresses_and_hooks_leave_the_hosts(cluster: Cluster) -> None:
 def test_upgrade_os_moves_the_address_before_each_reboot(cluster: Cluster) -> None:
     for host in cluster.hosts:
         cluster.ssh(host, OFFER_UPGRADE)
-    wait_settled()
+    floating.wait_settled(CLUSTER)
 
     cluster.play("upgrade-os.yml")
 
@@ -390,7 +376,7 @@ def test_upgrade_os_moves_the_address_before_each_reboot(cluster: Cluster) -> No
     logs = {host: cluster.ssh(host, log) for host in cluster.hosts}
     assert [host for host in logs if "Stopped" in logs[host]] == list(cluster.hosts)
     assert [host for host in logs if "sent 0 priority" in logs[host]] == []
-    wait_settled()
+    floating.wait_settled(CLUSTER)
 
 
 def test_a_removed_node_that_boots_again_does_not_keep_the_address(cluster: Cluster) -> None:

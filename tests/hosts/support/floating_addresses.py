@@ -1,11 +1,13 @@
 """A cluster of three ingress nodes with a floating address, for the tests and the benchmark."""
 
 import http.client
+import json
 import re
 from contextlib import suppress
 from typing import Any
 
 from tests.harness.cluster import Cluster
+from tests.harness.waiting import wait_until
 
 HOST_NAME = "web.example"
 
@@ -47,3 +49,17 @@ def takeovers(cluster: Cluster) -> int:
     """Returns the number of times that any node has taken an address over."""
     logs = (cluster.ssh(host, "journalctl -u warren-keepalived -o cat") for host in cluster.hosts)
     return sum(len(re.findall("Entering MASTER STATE", log)) for log in logs)
+
+
+def wait_settled(cluster: Cluster) -> None:
+    """Waits until all nodes are up, and could take the address over."""
+
+    def is_settled() -> bool:
+        done = cluster.attempt("warren", "node", "ls", "-o", "json")
+        nodes = json.loads(done.stdout) if done.returncode == 0 else []
+        is_up = bool(nodes) and all(n["state"] == "ready" and not n["silent_since"] for n in nodes)
+        penalty = f"cat /run/warren/keepalived/{address_of(cluster)}.penalty 2> /dev/null; true"
+        return is_up and all(cluster.ssh(host, penalty) == "0" for host in cluster.hosts)
+
+    wait_until(is_settled, seconds=180)
+    wait_until(lambda: status(address_of(cluster)) == 200, seconds=60)

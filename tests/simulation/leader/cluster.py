@@ -25,6 +25,7 @@ from warren.core.rollouts.prepull import PrepullStatus
 from warren.model.devices import GPU_KIND, DeviceGroup, NodeDevices
 from warren.model.errors import FailedPrecondition
 from warren.model.features import ALL_FEATURES
+from warren.model.floating_addresses import FloatingAddress
 from warren.model.nodes import Node, NodeDescription, NodeMesh, NodeSpec, NodeStatus
 from warren.model.security import Allowances
 from warren.model.services import Bytes, PullPolicy, ServiceSpec, TaskTemplate
@@ -433,10 +434,13 @@ class Cluster:
             allows=Allowances(host_network=True),
             features=ALL_FEATURES,
             devices=NodeDevices(groups=(DeviceGroup(kind=GPU_KIND, names=("0", "1")),)),
+            floating_addresses=(FloatingAddress(address="192.0.2.100", since=self.now),),
         )
         return Node(
             id=f"n{number}",
-            spec=NodeSpec(name=f"n{number}", labels={"zone": "north" if is_odd else "south"}),
+            spec=NodeSpec(
+                name=f"n{number}", labels={"zone": "north" if is_odd else "south"}, edge=is_odd
+            ),
             description=description,
             mesh=NodeMesh(public_key=f"key {number}", endpoint="", address=address, subnet=subnet),
             status=NodeStatus(since=self.now),

@@ -1,4 +1,4 @@
-"""Tests how the CLI shows the runtimes of nodes."""
+"""Tests how the CLI shows the runtimes and floating addresses of nodes."""
 
 import json
 import re
@@ -9,7 +9,7 @@ from warren.cli import common
 from warren.cli.common import age
 from warren.client import redaction
 from warren.model.host_runtimes import HostRuntime, RuntimeName
-from warren.testing.builders import a_node, a_portable_runtime
+from warren.testing.builders import a_floating_node, a_node, a_portable_runtime
 
 from tests.harness.in_memory.manager import InMemoryManager
 from tests.unit.cli.command import Run
@@ -41,6 +41,22 @@ def test_the_list_shows_each_runtime_if_one_is_portable(
         ["portable, age unknown", "cannot read runtime.json"],
     ]
     assert (ran.code, ran.err) == (0, "")
+
+
+def test_the_list_shows_the_holder_of_a_floating_address(
+    warren: Run, manager: InMemoryManager
+) -> None:
+    manager.add_node(a_floating_node("w4", held=True))
+    manager.add_node(a_floating_node("w5", problem="it stops"))
+
+    ran = warren("node", "ls")
+
+    assert [re.split(r"  +", line)[-2:] for line in ran.out.splitlines()] == [
+        ["FLOATING", "MESSAGE"],
+        *[["-", "-"]] * 3,
+        ["192.0.2.100", "-"],
+        ["-", "192.0.2.100: it stops"],
+    ]
 
 
 def test_a_hint_follows_the_table_if_a_runtime_is_outdated(

@@ -20,7 +20,7 @@ from warren.model.assignments import (
 )
 from warren.model.edges import EdgeRoute, EdgeTable
 from warren.model.errors import InvalidInput, NotFound
-from warren.model.nodes import Node, NodeRole, NodeState
+from warren.model.nodes import Availability, Node, NodeRole, NodeState
 from warren.model.routes import NamedRoute, Route, RouteTls, StoredRoute
 from warren.model.services import Port, Protocol
 from warren.model.tasks import DesiredState, Health, Task, TaskState
@@ -30,6 +30,7 @@ from warren.testing.builders import (
     NOON,
     a_certificate,
     a_cluster,
+    a_floating_node,
     a_job,
     a_mesh_key,
     a_node,
@@ -342,7 +343,7 @@ def test_endpoint_changes_for_an_unknown_service_are_rejected() -> None:
 
 
 _TASK_KINDS = ("run", "scale", "fail", "drain", "move", "lose", "note", "forget", "publish")
-_NODE_KINDS = ("weigh", "down", "up", "key", "join", "mtu", "setting", "volume")
+_NODE_KINDS = ("weigh", "down", "up", "key", "join", "mtu", "setting", "volume", "float")
 _KINDS = (*_TASK_KINDS, *_NODE_KINDS)
 _EDGE_KINDS = ("route", "object", "certificate", "edge")
 
@@ -439,6 +440,15 @@ def _with_nodes_changed(state: ClusterState, kind: str, number: int) -> ClusterS
         case "mtu":
             description = replace(node.description, mtu=1300 + number)
             changed = replace(node, description=description)
+            return replace(state, nodes={**state.nodes, node_id: changed})
+        case "float":
+            floating = a_floating_node(node_id, held=number > 3)
+            availability = Availability.DRAIN if number in (2, 3) else Availability.ACTIVE
+            changed = replace(
+                node,
+                spec=replace(node.spec, edge=True, availability=availability),
+                description=floating.description if number < 6 else a_node(node_id).description,
+            )
             return replace(state, nodes={**state.nodes, node_id: changed})
         case "setting":
             spec = replace(state.cluster.spec, task_history=number)

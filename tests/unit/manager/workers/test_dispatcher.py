@@ -44,6 +44,7 @@ from warren.store.locking import Keyring
 from warren.testing.builders import (
     NOON,
     a_config,
+    a_floating_node,
     a_mesh_key,
     a_node,
     a_portable_runtime,
@@ -255,6 +256,33 @@ async def test_reserved_ports_wait_for_upgraded_managers_without_holding_back_ot
 
     assert while_mixed == replace(description, reserved_ports=())
     assert last.reserved_ports == (second,)
+
+
+async def test_floating_addresses_wait_for_upgraded_managers(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    soon = timedelta(milliseconds=10)
+    monkeypatch.setattr(descriptions, "BACKOFF", Backoff(first=soon, longest=soon))
+    held = a_floating_node(held=True).description.floating_addresses
+    async with running_manager() as manager:
+        manager.log.known_version = 6
+        worker = ScriptedWorker(manager, node_id(manager))
+        worker.say(
+            hello=warren_pb2.Hello(description=convert.to_message(a_floating_node().description))
+        )
+        await worker.hears_assignment()
+        while_mixed = manager.context.store.state.nodes[node_id(manager)].description
+
+        manager.log.known_version = 7
+        addresses = map(convert.to_message, held)
+        worker.say(floating_addresses=warren_pb2.FloatingAddresses(addresses=addresses))
+        worker.say(host_runtime=convert.to_message(a_portable_runtime()))
+        await wait_runtime(manager, a_portable_runtime())
+        last = manager.context.store.state.nodes[node_id(manager)].description
+        worker.leave()
+        await worker.session
+
+    assert (while_mixed.floating_addresses, last.floating_addresses) == ((), held)
 
 
 async def test_a_new_session_replaces_the_old_one() -> None:
