@@ -59,7 +59,7 @@ INTERFACE = re.compile(r"[A-Za-z0-9_.-]{0,15}")
 
 
 def floating_addresses(value: Any, names: Any = (), hook: Any = "") -> list[dict[str, Any]]:
-    entries = [value] if isinstance(value, Mapping) else answers.read(VARIABLE, value, [])
+    entries = answers.read(VARIABLE, value, [])
     try:
         found = [_entry(entry) for entry in entries]
         _check_distinct(found)

@@ -7,7 +7,7 @@ __ingress_package_unit: /etc/systemd/system/haproxy.service
 __ingress_hook_source: "{{ warren_ingress_takeover_hook | default('', true) }}"
 __ingress_node_name: "{{ ansible_facts.warren_host.member.name | default(warren_node_name | string) }}"
 __ingress_addresses: >-
-  {{ warren_ingress_addresses
+  {{ lookup('warren.core.answers', warren_ingress_addresses=[]).warren_ingress_addresses
      | warren.core.floating_addresses([inventory_hostname, warren_node_name], __ingress_hook_source)
      if __ingress_enabled else [] }}
 __ingress_settings: /etc/warren/floating-addresses.json

@@ -4,6 +4,7 @@ m1 has Debian 13 and ufw, m2 has Debian 12 and plain nftables, and m3 has the po
 firewalld. The tests share one fleet and run in order.
 """
 
+import dataclasses
 import json
 import shutil
 import socket
@@ -14,12 +15,15 @@ from pathlib import Path
 
 import pytest
 import yaml
+from warren.model.routes import NamedRoute
 
 from tests.harness import debs
 from tests.harness.cluster import Cluster
 from tests.harness.commands import changed_hosts
 from tests.harness.waiting import wait_until
 from tests.hosts.support import floating_addresses as floating
+from tests.hosts.support import pebble
+from tests.hosts.support.ingress import request_via
 from tests.hosts.support.packages import OFFER_UPGRADE
 
 CLUSTER = Cluster(name="address", other_releases={"m2": "bookworm"})
@@ -280,6 +284,37 @@ def test_one_holder_remains_after_a_fault_of_keepalived(cluster: Cluster, fault:
     wait_until(lambda: cluster.ssh(host, state) == "active", seconds=30)
     holder()
     wait_until(lambda: floating.status(ADDRESS) == 200, seconds=30)
+
+
+def test_the_address_outlasts_a_restart_of_systemd_networkd(cluster: Cluster) -> None:
+    floating.wait_settled(CLUSTER)
+
+    cluster.ssh(holder(), "systemctl restart systemd-networkd && networkctl reconfigure host0")
+
+    floating.wait_settled(CLUSTER)
+    holder()
+
+
+def test_a_certificate_that_is_ordered_during_a_failover_is_issued(
+    cluster: Cluster, tmp_path: Path
+) -> None:
+    floating.wait_settled(CLUSTER)
+    lost, route = holder(), {"name": "secure", "host": "secure.example", "service": "web"}
+
+    with pebble.running(tmp_path, cluster.gateway) as ca:
+        ca.resolve_to(ADDRESS)
+        (root := tmp_path / "root.pem").write_text(ca.root())
+        cluster.run_module("warren_cluster", acme=dataclasses.asdict(ca.settings))
+        with cluster.client() as client:
+            # Nothing answers the challenge until the address has moved.
+            cluster.ssh(lost, "systemctl stop warren-edge")
+            client.apply_route(NamedRoute(**route))
+
+        url, trust = "https://secure.example/", ("--cacert", str(root))
+        wait_until(lambda: request_via(ADDRESS, url, *trust), seconds=180)
+        cluster.warren("route", "rm", "secure")
+    cluster.ssh(lost, "systemctl start warren-edge")
+    assert holder() != lost
 
 
 def test_busy_cpus_on_the_holder_do_not_move_the_address(cluster: Cluster) -> None:

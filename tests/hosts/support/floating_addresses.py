@@ -2,7 +2,6 @@
 
 import http.client
 import json
-import re
 from contextlib import suppress
 from typing import Any
 
@@ -46,9 +45,9 @@ def holders(cluster: Cluster, address: str, *hosts: str) -> list[str]:
 
 
 def takeovers(cluster: Cluster) -> int:
-    """Returns the number of times that any node has taken an address over."""
+    """Returns the number of times that any node has taken the cluster's address over."""
     logs = (cluster.ssh(host, "journalctl -u warren-keepalived -o cat") for host in cluster.hosts)
-    return sum(len(re.findall("Entering MASTER STATE", log)) for log in logs)
+    return sum(log.count(f"{address_of(cluster)}) Entering MASTER") for log in logs)
 
 
 def wait_settled(cluster: Cluster) -> None:

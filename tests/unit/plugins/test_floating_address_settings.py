@@ -37,10 +37,10 @@ def test_all_spellings_give_the_same_settings(value: Any) -> None:
 def test_the_long_form_applies_to_the_named_host() -> None:
     entry = {"address": "192.0.2.10", "interface": "bond0", "router_id": "61", "prefer": "M1"}
 
-    assert floating_addresses(entry, ["m1.example", "m1"], "hook") == [
+    assert floating_addresses([entry], ["m1.example", "m1"], "hook") == [
         {**entry, "router_id": 61, "prefer": "m1", "preferred": True, "has_hook": True}
     ]
-    assert not floating_addresses(entry, ["w1"])[0]["preferred"]
+    assert not floating_addresses([entry], ["w1"])[0]["preferred"]
 
 
 @pytest.mark.parametrize(

@@ -15,8 +15,8 @@ SETTLING = timedelta(seconds=15)
 def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
     """Yields the problems of all floating addresses."""
     current: dict[str, dict[str, FloatingAddress]] = {}
-    unheard_holders = set()
-    for node in filter(floating_addresses.is_member, state.nodes.values()):
+    nodes, unheard_holders = state.nodes.values(), set()
+    for node in filter(floating_addresses.is_member, nodes):
         for report in node.description.floating_addresses:
             reports = current.setdefault(report.address, {})
             if floating_addresses.is_reporting(node):
@@ -30,7 +30,8 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
             if report.problem:
                 grade = subject.critical if report.held else subject.warning
                 yield grade(f"on {name}, {report.problem}")
-            if report.isolated:
+            # A node is also isolated while all others are down, which is listed already.
+            if report.isolated and sum(map(floating_addresses.is_reporting, nodes)) > 1:
                 yield subject.warning(f"{name} reaches no other node through the mesh")
 
 

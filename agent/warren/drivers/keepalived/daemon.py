@@ -92,4 +92,5 @@ async def _interfaces() -> config.Interfaces:
         f"{each['local']}/{each['prefixlen']}": link["ifname"]
         for link in json.loads(output)
         for each in link.get("addr_info", ())
+        if "local" in each
     }

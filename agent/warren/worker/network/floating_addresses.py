@@ -11,6 +11,7 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
+from ipaddress import ip_address
 from pathlib import Path
 
 from warren.core.cluster import floating_addresses as decisions
@@ -38,7 +39,7 @@ def load(path: Path) -> tuple[Instance, ...]:
     try:
         return tuple(
             Instance(
-                address=each["address"],
+                address=str(ip_address(each["address"])),
                 interface=each["interface"],
                 router_id=each["router_id"],
                 priority=decisions.PRIORITY + (decisions.PREFERRED if each["preferred"] else 0),

@@ -40,6 +40,7 @@ def test_a_drained_node_outranks_an_isolated_one() -> None:
     ("nodes", "expected"),
     [
         ([HOLDER, STANDBY], []),
+        ([a_floating_node("w1", held=True, isolated=True)], []),
         (
             [HOLDER, a_floating_node("w2", held=True)],
             ["critical: is held by w1 and w2; allow VRRP (IP protocol 112) between them"],
