@@ -4,7 +4,6 @@ m1 has Debian 13 and ufw, m2 has Debian 12 and plain nftables, and m3 has the po
 firewalld. The tests share one fleet and run in order.
 """
 
-import dataclasses
 import json
 import shutil
 import socket
@@ -304,11 +303,12 @@ def test_a_certificate_that_is_ordered_during_a_failover_is_issued(
     with pebble.running(tmp_path, cluster.gateway) as ca:
         ca.resolve_to(ADDRESS)
         (root := tmp_path / "root.pem").write_text(ca.root())
-        cluster.run_module("warren_cluster", acme=dataclasses.asdict(ca.settings))
+        acme = {key: getattr(ca.settings, key) for key in ("email", "directory", "ca")}
+        cluster.run_module("warren_cluster", acme=acme)
         with cluster.client() as client:
             # Nothing answers the challenge until the address has moved.
             cluster.ssh(lost, "systemctl stop warren-edge")
-            client.apply_route(NamedRoute(**route))
+            client.apply_route(NamedRoute(**route), tuple(route))
 
         url, trust = "https://secure.example/", ("--cacert", str(root))
         wait_until(lambda: request_via(ADDRESS, url, *trust), seconds=180)
