@@ -5,6 +5,9 @@
     runtime: "{{ warren_runtime | default('auto') }}"
     allow_fips: "{{ warren_preflight_allow_fips | default(false) }}"
     foreign_firewalls: ignore
+    # Only the preflight role asks the cluster which addresses are new.
+    floating_addresses: "{{ __ingress_addresses }}"
+    known_addresses: "{{ __ingress_addresses | map(attribute='address') | list }}"
   when: __preflight_answer is not defined
 
 - name: Describe the ingress proxy
