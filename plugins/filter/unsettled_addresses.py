@@ -36,7 +36,9 @@ options:
 EXAMPLES = r"""
 - name: Check the floating addresses of m1
   ansible.builtin.assert:
-    that: cluster.nodes | warren.core.unsettled_addresses('m1', [{'address': '192.0.2.10'}]) == []
+    that: cluster.nodes | warren.core.unsettled_addresses('m1', wanted) == []
+  vars:
+    wanted: [{address: 192.0.2.10}]
 """
 
 RETURN = r"""

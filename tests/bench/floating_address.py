@@ -11,7 +11,7 @@ from tests.harness.cluster import Cluster, use_test_contexts
 from tests.harness.waiting import wait_until
 from tests.hosts.support import floating_addresses as floating
 
-CLUSTER = Cluster(name="address-bench", tuned=False, variables={"warren_ingress": True})
+CLUSTER = Cluster(name="address-gap", tuned=False, variables={"warren_ingress": True})
 ADDRESS = floating.address_of(CLUSTER)
 TARGET_SECONDS = 3
 RUNS = 3
