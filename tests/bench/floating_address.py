@@ -35,16 +35,22 @@ def summary(gaps: tuple[float, ...]) -> str:
 
 def settled_holder() -> str:
     floating.wait_settled(CLUSTER)
-    CLUSTER.warren("cluster", "rebalance")
     (holder,) = floating.holders(CLUSTER, ADDRESS)
     return holder
 
 
-def power_cut(holder: str, *, has_quorum: bool = True, leads: bool = False) -> tuple[float, ...]:
+def power_cut_of_leader(_holder: str) -> tuple[float, ...]:
+    """Moves the address to the leader first."""
+    leader = CLUSTER.warren_json("cluster", "info")["leader"]
+    for availability in ("drain", "active"):
+        for host in set(CLUSTER.hosts) - {leader}:
+            CLUSTER.warren("node", "update", host, "--availability", availability)
+        wait_until(lambda: floating.holders(CLUSTER, ADDRESS) == [leader], seconds=60)
+    return power_cut(settled_holder())
+
+
+def power_cut(holder: str, *, has_quorum: bool = True) -> tuple[float, ...]:
     others = [host for host in CLUSTER.hosts if host != holder]
-    while leads and (leader := CLUSTER.warren_json("cluster", "info")["leader"]) != holder:
-        CLUSTER.ssh(leader, "systemctl restart warren-manager")
-        floating.wait_settled(CLUSTER)
     for host in () if has_quorum else others:
         CLUSTER.ssh(host, "systemctl stop warren-manager")
     gaps = gaps_after(lambda: CLUSTER.fleet("kill", holder))
@@ -90,7 +96,7 @@ def longest_gap(host: str, status: int, done: Event) -> float:
 
 
 EVENTS: dict[str, Callable[[str], tuple[float, ...]]] = {
-    "Power cut of the holder, which leads": partial(power_cut, leads=True),
+    "Power cut of the holder, which leads": power_cut_of_leader,
     "Power cut without a quorum": partial(power_cut, has_quorum=False),
     "Drain": drain,
     "HAProxy stops": stop_proxy,

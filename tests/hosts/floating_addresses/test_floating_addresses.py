@@ -209,7 +209,6 @@ def test_a_drain_waits_for_the_address_and_the_last_node_keeps_it(cluster: Clust
     assert floating.holders(cluster, ADDRESS) == [second]
     for host in (second, first, idle):
         cluster.warren("node", "update", host, "--availability", "active")
-    cluster.warren("cluster", "rebalance")
 
 
 @pytest.mark.parametrize("has_quorum", [True, False])

@@ -20,7 +20,7 @@ def web(cluster: Cluster) -> dict[str, Any]:
     return {
         "name": "web",
         "image": f"{cluster.registry}/hello:1",
-        "replicas": 3,
+        "mode": "global",
         "ports": [{"name": "http", "target": 8080}],
         "routes": [{"host": HOST_NAME, "tls": "off"}],
     }
