@@ -66,12 +66,6 @@ def drain(holder: str) -> tuple[float, ...]:
     return gaps
 
 
-def stop_proxy(holder: str) -> tuple[float, ...]:
-    gaps = gaps_after(lambda: CLUSTER.ssh(holder, "systemctl stop warren-edge"))
-    CLUSTER.ssh(holder, "systemctl start warren-edge")
-    return gaps
-
-
 def gaps_after(event: Callable[[], object]) -> tuple[float, ...]:
     """Returns the longest gap between responses of the ingress itself, and of a task behind it."""
     done, requests = Event(), (("none.example", 404), (floating.HOST_NAME, 200))
@@ -99,7 +93,6 @@ EVENTS: dict[str, Callable[[str], tuple[float, ...]]] = {
     "Power cut of the holder, which leads": power_cut_of_leader,
     "Power cut without a quorum": partial(power_cut, has_quorum=False),
     "Drain": drain,
-    "HAProxy stops": stop_proxy,
 }
 
 if __name__ == "__main__":

@@ -31,9 +31,9 @@ ROUTED = str(CLUSTER.subnet[101])
 ADDRESS6 = "fd77:1::100"
 NFTABLES = """
 printf 'table inet own {\\n chain input {\\n  type filter hook input priority 0; policy drop\\n
-  ct state established,related accept\\n  tcp dport 22 accept\\n  meta l4proto ipv6-icmp accept\\n
+  ct state established,related accept\\n  tcp dport 22 accept\\n  meta l4proto 58 accept\\n
  }\\n}\\n' > /etc/nftables.conf
-systemctl enable nftables
+systemctl enable --now nftables
 """
 FIREWALLS = {
     "m1": (("ufw",), "ufw allow 22/tcp && ufw --force enable"),
@@ -305,14 +305,14 @@ def test_a_certificate_that_is_ordered_during_a_failover_is_issued(
         acme = {key: getattr(ca.settings, key) for key in ("email", "directory", "ca")}
         cluster.run_module("warren_cluster", acme=acme)
         with cluster.client() as client:
-            # Nothing answers the challenge until the address has moved.
-            cluster.ssh(lost, "systemctl stop warren-edge")
+            # The worker would start a stopped HAProxy again. A frozen one answers no challenge.
+            cluster.ssh(lost, "systemctl kill --signal=STOP warren-edge")
             client.apply_route(NamedRoute(**route), tuple(route))
 
         url, trust = "https://secure.example/", ("--cacert", str(root))
         wait_until(lambda: request_via(ADDRESS, url, *trust), seconds=180)
         cluster.warren("route", "rm", "secure")
-    cluster.ssh(lost, "systemctl start warren-edge")
+    cluster.ssh(lost, "systemctl kill --signal=CONT warren-edge")
     assert holder() != lost
 
 
