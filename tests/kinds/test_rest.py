@@ -5,7 +5,7 @@ import requests
 import schemathesis
 from schemathesis.specs.openapi import checks
 from warren.manager.gateway import openapi
-from warren.model import kinds
+from warren.model import declarations, kinds
 
 from tests.kinds.examples import Objects
 from tests.terraform.gateway import PORT
@@ -74,10 +74,13 @@ ENDLESS = ("/events", "/watch/custom-resources/{kind}")
 def test_every_read_of_a_cluster_with_all_kinds_matches_the_document(ask, warren, client, manager):
     for kind in kinds.KINDS:
         Objects(kind, client, manager).create("web" if kind is kinds.SERVICE else "one")
+    target = {"name": "s3", "repository": "s3:s3.example/bucket", "password": "a-long-password"}
+    client.apply_declaration(declarations.parse({"backup_targets": [target]}, lambda _: b""))
     for line in (
         "service update web --image web:2 --secret one --config one",
         "service create nightly web:1 --mode job --stack one",
         "job run nightly",
+        'volume update one --backup {"target":"s3","live":true}',
     ):
         result = warren(*line.split())
         assert result.code == 0, result.err

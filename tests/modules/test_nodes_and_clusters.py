@@ -14,7 +14,7 @@ from warren.testing.builders import a_spec
 
 from tests.harness.in_memory.manager import InMemoryManager
 from tests.modules.conftest import Call, Play, task
-from tests.unit.manager.api.test_cluster_settings import CHANGED, REFUSED, nested
+from tests.unit.manager.api.test_cluster_settings import CHANGED, NEED_HOOK, REFUSED, nested
 
 
 @pytest.fixture
@@ -157,6 +157,8 @@ def test_every_setting_is_an_option_that_changes_or_is_refused(
 
     for path, value in CHANGED.items():
         options = nested(path, value)
+        if path in NEED_HOOK:
+            options["acme"]["dns_hook"] = "/bin/hook"
         results = call(
             task("warren_cluster", options, check=True),
             task("warren_cluster", options),
