@@ -13,3 +13,6 @@ bugfixes:
     ``site.yml`` no longer reports success on a host whose iptables or nftables rules reject the traffic of tasks, as on
     Oracle Cloud. It adds its rules to the loaded and the saved firewall, or refuses a new host with the commands. A
     firewall with a drop policy that already admits the traffic is accepted.
+  - >-
+    ``site.yml`` refuses a new host, and warns about a node, if ``nftables.service`` is enabled but its rules are not
+    loaded, because they could block the node after its next boot.

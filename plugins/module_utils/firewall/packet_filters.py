@@ -66,6 +66,10 @@ class Saved(NamedTuple):
     included: str = ""
     """The text of the files that it includes."""
 
+    @property
+    def statements(self) -> str:
+        return re.sub("#.*", "", f"{self.text}\n{self.included}")
+
 
 class Gap(NamedTuple):
     """Traffic that a loaded table blocks."""
@@ -86,7 +90,8 @@ class Gap(NamedTuple):
 
 
 def is_on() -> bool:
-    has_saved = any(each.is_used and each.program != "nft" for each in _saved())
+    used = (each for each in _saved() if each.is_used)
+    has_saved = any(each.program != "nft" or _filter_tables(each) for each in used)
     return has_saved or any(rules.can_deny(table) for _tool, table in _tables(_listings()))
 
 
@@ -128,16 +133,17 @@ class PacketFilters(NamedTuple):
             gap.place for gap in fatal if gap.block.is_certain and (gap.obstacle or not is_managed)
         }
         found = describe(gap for gap in gaps if gap.place in stuck)
-        found = found or ([] if is_managed else self._unsaved(needs))
+        found = found or self._unloaded() or ([] if is_managed else self._unsaved(needs))
         return [] if self.is_node else found
 
     def missing_commands(self, needs: Needs) -> list[str]:
-        return [str(Command(gap.addition)) for gap in self.gaps(needs)] or self._unsaved(needs)
+        commands = [str(Command(gap.addition)) for gap in self.gaps(needs)]
+        return commands or self._unloaded() or self._unsaved(needs)
 
     def conflicts(self, needs: Needs) -> list[str]:
         gaps = self.gaps(needs)
         stuck = {gap.place for gap in gaps if gap.obstacle}
-        return describe(gap for gap in gaps if gap.place in stuck)
+        return describe(gap for gap in gaps if gap.place in stuck) + self._unloaded()
 
     def additions(self, needs: Needs) -> list[Step]:
         gaps = self.gaps(needs)
@@ -249,6 +255,18 @@ class PacketFilters(NamedTuple):
             if each.is_used and self._completed(each, needs, []) != each.text
         ]
 
+    def _unloaded(self) -> list[str]:
+        """Reports the tables of the next boot that Warren cannot examine: it reads loaded ones."""
+        loaded = {(table.family, table.name) for _program, table in self.tables}
+        return [
+            f"table {family} {name} in {each.path} is not loaded, and may block traffic that "
+            "Warren needs at the next boot: run systemctl restart nftables, or disable that service"
+            for each in self.saved
+            if each.is_used and each.program == "nft"
+            for family, name in _filter_tables(each)
+            if (family, name) not in loaded
+        ]
+
 
 def describe(gaps: Iterable[Gap]) -> list[str]:
     """Returns one message for each table, with the commands that let the traffic pass."""
@@ -277,15 +295,26 @@ def _may_override(block: Block, traffic: Traffic) -> bool:
 def _defines(saved: Saved, table: Table, block: Block, traffic: Traffic) -> bool:
     """Returns True if the file is the origin of the block."""
     if saved.program == "nft":
-        text = re.sub("#.*", "", f"{saved.text}\n{saved.included}")
         name, chain = re.escape(table.name), re.escape(block.chain)
         patterns = (rf"\btable\s+(\w+\s+)?{name}\s", rf"\bchain\s+(\w+\s+{name}\s+)?{chain}\b")
-        return all(re.search(pattern, text) for pattern in patterns)
+        return all(re.search(pattern, saved.statements) for pattern in patterns)
     text = "\n".join(line for line in saved.text.split("\n") if rules.COMMENT not in line)
     return any(
         each.name == table.name and rules.find_block(each, traffic.hook.upper(), traffic)
         for each in iptables_rules.parse(text, table.family)
     )
+
+
+def _filter_tables(saved: Saved) -> list[tuple[str, str]]:
+    """Returns the family and name of each table in a file of nft that may deny traffic."""
+    if not re.search(r"\b(drop|reject)\b", saved.statements):
+        return []
+    found = (
+        re.match(r"(?:(ip6?|inet)\s+)?([\w./-]+)\s*(?:[{;]|$)", definition, re.M)
+        for definition in re.split(r"\btable\s+", saved.statements)[1:]
+        if re.search(r"\bhook\s+(input|forward|output)\b", definition)
+    )
+    return list(dict.fromkeys((each[1] or "ip", each[2]) for each in found if each))
 
 
 def _addition(program: str, table: Table, block: Block, traffic: Traffic) -> tuple[str, ...]:

@@ -293,6 +293,26 @@ def test_saved_rules_are_completed_even_if_they_were_flushed(tmp_path: Path) -> 
     assert packet_filters.load().gaps(NEEDS) == []
 
 
+@pytest.mark.parametrize("is_managed", [True, False])
+def test_saved_tables_that_are_not_loaded_are_reported(tmp_path: Path, *, is_managed: bool) -> None:
+    boot(tmp_path, BLOCKING["nft policies"])
+    run("nft flush ruleset")
+
+    (refusal,) = refusals(is_managed=is_managed)
+
+    assert refusal.startswith("table inet own in ")
+    assert packet_filters.is_on()
+    assert packet_filters.load().conflicts(NEEDS) == [refusal]
+    assert packet_filters.load().missing_commands(NEEDS) == [refusal]
+
+
+def test_saved_tables_that_deny_nothing_need_not_be_loaded(tmp_path: Path) -> None:
+    boot(tmp_path, nftables("# drop"))
+    run("nft flush ruleset")
+
+    assert (packet_filters.is_on(), refusals()) == (False, [])
+
+
 def test_only_unneeded_rules_are_pruned_after_the_administrator_saved_them(tmp_path: Path) -> None:
     saved = boot(tmp_path, ORACLE)
     apply(packet_filters.load().additions(NEEDS))
