@@ -3,21 +3,17 @@
 The cluster carries out the run, so it continues when the client is gone.
 """
 
-import time
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from warren.client.readiness.progress import follow
 from warren.model.backups import BackupAction, BackupPhase, BackupPlan, BackupRun
-from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailable, WaitFailed
-from warren.model.units import format_duration
-from warren.model.volume_moves import milestone
+from warren.model.errors import FailedPrecondition, WaitFailed
 
 if TYPE_CHECKING:
     from warren.client import Client
-
-_POLL_INTERVAL = 0.2
 
 
 def subject(plan: BackupPlan) -> str:
@@ -71,23 +67,12 @@ def _wait_ended(
     timeout: timedelta | None,
     on_progress: Callable[[str], None],
 ) -> BackupRun:
-    started, reported = time.monotonic(), ""
-    while True:
-        try:
-            run = _find(client, plan)
-        except (Unavailable, DeadlineExceeded) as error:
-            progress = f"cannot be inspected: {error.message}"
-        else:
-            if not run.live:
-                return run
-            progress = run.summary
-        if milestone(progress) != milestone(reported):
-            reported = progress
-            on_progress(f"{subject(plan)}: {progress}")
-        if timeout is not None and time.monotonic() > started + timeout.total_seconds():
-            after = format_duration(timeout)
-            raise WaitFailed(f"{subject(plan)}: the run continues after {after}: {progress}")
-        time.sleep(_POLL_INTERVAL)
+    def inspect() -> BackupRun | str:
+        run = _find(client, plan)
+        return run.summary if run.live else run
+
+    prefix = f"{subject(plan)}:"
+    return follow(inspect, noun="run", prefix=prefix, timeout=timeout, on_progress=on_progress)
 
 
 def _find(client: "Client", plan: BackupPlan) -> BackupRun:

@@ -8,15 +8,14 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import TYPE_CHECKING
 
+from warren.client.readiness.progress import POLL_SECONDS, follow
 from warren.model.errors import DeadlineExceeded, Unavailable, WaitFailed
-from warren.model.units import format_duration
-from warren.model.volume_moves import MovePhase, VolumeMovePlan, milestone
+from warren.model.volume_moves import MovePhase, VolumeMovePlan
 from warren.model.volumes import Volume
 
 if TYPE_CHECKING:
     from warren.client import Client
 
-_POLL_INTERVAL = 0.2
 _CLEANUP_SECONDS = 10.0
 """The time to wait for the old copy to be deleted. The cluster deletes it in any case."""
 
@@ -32,34 +31,28 @@ def wait(
 
     Raises WaitFailed if the move fails or is canceled, and after `timeout`.
     """
-    name, started, reported = plan.volumes[0], time.monotonic(), ""
-    while True:
-        try:
-            volume = client.get_volume(name, usage=False).volume
-        except (Unavailable, DeadlineExceeded) as error:
-            progress = f"cannot be inspected: {error.message}"
-        else:
-            move = volume.move
-            if move is None or move.id != plan.id:
-                raise WaitFailed(f"volume {name} was changed by someone else during its move")
-            if move.phase is MovePhase.DONE:
-                return _wait_cleaned_up(client, volume)
-            if not move.live:
-                raise WaitFailed(f"volume {name} {move.summary}")
-            progress = move.summary
-        if milestone(progress) != milestone(reported):
-            reported = progress
-            on_progress(f"volume {name} {progress}")
-        if timeout is not None and time.monotonic() > started + timeout.total_seconds():
-            after = format_duration(timeout)
-            raise WaitFailed(f"the move continues after {after}: volume {name} {progress}")
-        time.sleep(_POLL_INTERVAL)
+    name = plan.volumes[0]
+
+    def inspect() -> Volume | str:
+        volume = client.get_volume(name, usage=False).volume
+        move = volume.move
+        if move is None or move.id != plan.id:
+            raise WaitFailed(f"volume {name} was changed by someone else during its move")
+        if move.phase is MovePhase.DONE:
+            return volume
+        if not move.live:
+            raise WaitFailed(f"volume {name} {move.summary}")
+        return move.summary
+
+    prefix = f"volume {name}"
+    moved = follow(inspect, noun="move", prefix=prefix, timeout=timeout, on_progress=on_progress)
+    return _wait_cleaned_up(client, moved)
 
 
 def _wait_cleaned_up(client: "Client", volume: Volume) -> Volume:
     deadline = time.monotonic() + _CLEANUP_SECONDS
     while any(not each.is_incoming for each in volume.leftovers) and time.monotonic() < deadline:
-        time.sleep(_POLL_INTERVAL)
+        time.sleep(POLL_SECONDS)
         try:
             volume = client.get_volume(volume.spec.name, usage=False).volume
         except (Unavailable, DeadlineExceeded):
