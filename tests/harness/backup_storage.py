@@ -14,7 +14,7 @@ from ansible_collections.warren.core.plugins.module_utils.bundle import (
 
 from tests.harness import commands, debs
 from tests.harness.fleet import base, locks
-from tests.harness.waiting import wait_until
+from tests.harness.waiting import wait_listening
 
 S3_PORT = 5480
 """The hosts of a fleet can reach only the ports 5000 to 5999 of this machine."""
@@ -73,13 +73,9 @@ def rest(directory: Path, *options: str) -> Iterator[int]:
 
 @contextmanager
 def _serving(command: Sequence[str | Path], address: str, port: int) -> Iterator[None]:
-    def is_listening() -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex((address, port)) == 0
-
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
         try:
-            wait_until(is_listening, seconds=30)
+            wait_listening(address, port)
             yield
         finally:
             server.kill()

@@ -1,5 +1,6 @@
 """Polls for a condition on real hosts."""
 
+import socket
 import time
 from collections.abc import Callable
 from typing import TypeVar
@@ -20,6 +21,19 @@ def wait_until(condition: Callable[[], object], *, seconds: float) -> float:
             pytest.fail(f"not within {seconds} s: {condition}: last answer {answer!r}")
         time.sleep(0.1)
     return time.monotonic() - begin
+
+
+def wait_listening(address: str, *ports: int) -> None:
+    """Waits until a server that the test has started accepts connections."""
+
+    def is_listening() -> bool:
+        for port in ports:
+            with socket.socket() as probe:
+                if probe.connect_ex((address, port)):
+                    return False
+        return True
+
+    wait_until(is_listening, seconds=60)
 
 
 def wait_for(read: Callable[[], Value], accept: Callable[[Value], object]) -> Value:

@@ -7,7 +7,7 @@ has none. `core/notifications/` makes the decisions.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
@@ -16,6 +16,7 @@ from warren.core.notifications.messages import Message
 from warren.core.notifications.sightings import Sightings, Timing
 from warren.core.problems.problem import Kind, Problem, Subject
 from warren.manager import receivers
+from warren.manager.api.notifications import FindProblems
 from warren.manager.context import ManagerContext, cluster_of
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
@@ -28,8 +29,6 @@ logger = logging.getLogger(__name__)
 
 HEARTBEAT_INTERVAL = timedelta(minutes=1)
 _NO_STATUS = ReceiverStatus()
-
-FindProblems = Callable[[], Awaitable[Sequence[Problem]]]
 
 
 class Notifier:

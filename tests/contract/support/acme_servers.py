@@ -4,10 +4,8 @@ against.
 
 import json
 import os
-import socket
 import subprocess
 import threading
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
@@ -17,10 +15,10 @@ from pathlib import Path
 from warren.model.certificates import AcmeSettings
 
 from tests.contract.support import namespaces, self_signed
+from tests.harness.waiting import wait_listening
 
 API, MANAGEMENT, HTTP, TLS, DNS, DNS_API = 14000, 15000, 5002, 5001, 8053, 8055
 BINDING = "kid-1 zWNDZM6eQGHWpSRTPal5eIUYFTu7EajVIoguysqZ9wG44nMEtx3MUAsUDkMTQ12W"
-_PATIENCE = 30.0
 
 HOOK = f"""#!/bin/sh
 # Records of pebble-challtestsrv; each call is noted.
@@ -78,7 +76,7 @@ def running(directory: Path, *, binds: bool = False, edge_port: int = 0) -> Iter
             ca=(directory / "certificate.pem").read_text(),
             dns_hook=str(hook),
         )
-        _wait_listening(API, DNS, DNS_API)
+        wait_listening("127.0.0.1", API, DNS, DNS_API)
         yield AcmeServer(settings=settings, edge=edge)
 
 
@@ -88,7 +86,7 @@ def another(server: AcmeServer, directory: Path) -> Iterator[AcmeSettings]:
     if not (directory / "certificate.pem").exists():
         self_signed.write(directory, "127.0.0.1")
     with _process(_pebble(directory, 1, binds=False, edge_port=HTTP), directory):
-        _wait_listening(API + 1)
+        wait_listening("127.0.0.1", API + 1)
         yield replace(
             server.settings,
             directory=f"https://127.0.0.1:{API + 1}/dir",
@@ -103,7 +101,7 @@ def with_resolver(directory: Path, resolver: str) -> Iterator[AcmeSettings]:
     self_signed.write(directory, "127.0.0.1")
     command = _pebble(directory, 2, binds=False, edge_port=HTTP + 1, dns=f"{resolver}:53")
     with _process(["env", "PEBBLE_AUTHZREUSE=0", *command], directory):
-        _wait_listening(API + 2)
+        wait_listening("127.0.0.1", API + 2)
         yield AcmeSettings(
             email="ops@corp.example",
             directory=f"https://127.0.0.1:{API + 2}/dir",
@@ -168,15 +166,3 @@ def _answering(edge: EdgeNode) -> Iterator[None]:
         server.shutdown()
         server.server_close()
         thread.join()
-
-
-def _wait_listening(*ports: int) -> None:
-    end = time.monotonic() + _PATIENCE
-    for port in ports:
-        while True:
-            try:
-                socket.create_connection(("127.0.0.1", port), 1).close()
-                break
-            except OSError:
-                assert time.monotonic() < end, f"nobody listens on port {port}"
-                time.sleep(0.05)

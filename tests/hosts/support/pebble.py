@@ -2,7 +2,6 @@
 
 import json
 import os
-import socket
 import ssl
 import subprocess
 import urllib.request
@@ -14,7 +13,7 @@ from pathlib import Path
 from warren.model.certificates import AcmeSettings
 
 from tests.contract.support import self_signed
-from tests.harness.waiting import wait_until
+from tests.harness.waiting import wait_listening
 
 _ACME, _MANAGEMENT, _DNS, _DNS_API = 5400, 5401, 5402, 5403
 """Hosts can reach only the ports 5000 to 5999 of this machine."""
@@ -80,11 +79,5 @@ def running(directory: Path, address: str) -> Iterator[Pebble]:
             )
             stack.enter_context(server)
             stack.callback(server.kill)
-        ports = (_ACME, _MANAGEMENT, _DNS_API)
-        wait_until(lambda: all(_is_listening(address, port) for port in ports), seconds=60)
+        wait_listening(address, _ACME, _MANAGEMENT, _DNS_API)
         yield Pebble(address=address, directory=directory)
-
-
-def _is_listening(address: str, port: int) -> bool:
-    with socket.socket() as connection:
-        return connection.connect_ex((address, port)) == 0

@@ -10,6 +10,7 @@ import pytest
 from warren.drivers.outbound import notifications
 from warren.drivers.outbound.notifications import NotificationSender
 from warren.model.problems import Severity
+from warren.testing.fake_notifications import FakeSender
 
 from tests.harness import receivers
 from tests.harness.receivers import TOKEN, Received, Receiver
@@ -37,6 +38,25 @@ def trust(monkeypatch: pytest.MonkeyPatch, directory: Path) -> None:
 
 async def send(url: str) -> str:
     return await NotificationSender().send(url.encode(), TITLE, BODY, Severity.CRITICAL)
+
+
+@pytest.mark.parametrize("sender", [NotificationSender, FakeSender])
+async def test_a_sender_returns_the_reason_for_a_failure_and_nothing_otherwise(
+    web: Receiver, sender: type[NotificationSender]
+) -> None:
+    urls, subject = (web.url(), web.url("http")), sender()
+
+    async def outcomes() -> list[str]:
+        sent = await subject.send(urls[0].encode(), TITLE, BODY, Severity.CRITICAL)
+        return [sent, await subject.ping(urls[1].encode())]
+
+    assert await outcomes() == ["", ""]
+
+    web.status = 429
+    if isinstance(subject, FakeSender):
+        subject.errors = dict.fromkeys(urls, "HTTP status 429")
+
+    assert await outcomes() == ["HTTP status 429"] * 2
 
 
 async def test_a_url_from_a_windows_file_works_and_a_private_ca_must_be_trusted(
@@ -70,13 +90,10 @@ async def test_a_message_links_to_no_icon(web: Receiver) -> None:
     assert "http" not in web.received[0].body
 
 
-async def test_a_failure_has_a_reason_without_the_url(web: Receiver) -> None:
+async def test_a_refused_connection_has_a_reason_without_the_url() -> None:
     with socket.create_server(("127.0.0.1", 0)) as closed:
         nobody = Receiver(f"127.0.0.1:{closed.getsockname()[1]}")
-    web.status = 429
 
-    assert await send(web.url()) == "HTTP status 429"
-    assert await NotificationSender().ping(web.url("http").encode()) == "HTTP status 429"
     assert await send(nobody.url()) == "the connection failed: Connection refused"
 
 

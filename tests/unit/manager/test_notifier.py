@@ -16,7 +16,6 @@ from warren.core.problems import report
 from warren.core.problems.control_plane import ManagerFacts
 from warren.core.problems.problem import Kind, Problem, Severity, Subject
 from warren.core.views import object_views
-from warren.drivers.outbound.notifications import NotificationSender
 from warren.manager import receivers, time_slices
 from warren.manager.context import cluster_of
 from warren.manager.notifier import Notifier
@@ -38,6 +37,7 @@ from warren.testing.builders import (
     a_task,
     a_volume,
 )
+from warren.testing.fake_notifications import FakeSender
 
 from tests.unit.manager.manager_kit import M1, Kit, a_cluster_state, a_kit
 
@@ -46,29 +46,6 @@ CHAT = NotificationChannel(secret="chat")
 DOWN = Subject(Kind.NODE, "w2").critical("down")
 WEB = Subject(Kind.SERVICE, "web")
 ROUTE = NamedRoute(name="www", host="shop.example", service="web", tls=RouteTls.OFF)
-
-
-class FakeSender(NotificationSender):
-    """Records what it is asked to send. The URL is the name of the secret."""
-
-    def __init__(self) -> None:
-        self.sent: list[tuple[str, str, str]] = []
-        self.beats = 0
-        self.attempts = 0
-        self.errors: dict[str, str] = {}
-        self.hanging: set[str] = set()
-
-    async def send(self, url: bytes, title: str, body: str, severity: Severity) -> str:
-        self.attempts += 1
-        if url.decode() in self.hanging:
-            await asyncio.Future()
-        if url.decode() not in self.errors:
-            self.sent.append((url.decode(), title, body))
-        return self.errors.get(url.decode(), "")
-
-    async def ping(self, url: bytes) -> str:
-        self.beats += 1
-        return self.errors.get(url.decode(), "")
 
 
 class Rig:
