@@ -6,6 +6,7 @@ from datetime import datetime
 
 from warren.core.backups import runs, settings
 from warren.model.backups import STATE, BackupAction, BackupPhase, BackupPlan, BackupRun, Snapshot
+from warren.model.constraints import DNS_LABEL
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.model.nodes import Node, NodeState
 from warren.model.volumes import DataState, Volume
@@ -54,6 +55,8 @@ def reader(state: ClusterState, origin: Origin, now: datetime, run_id: str) -> B
     """Returns a restore without its snapshot, on any node that can list the repository."""
     volume, policies = _require(state, origin.name), backups.policies(state)
     source = origin.source or settings.sources(policies).get(origin.name, origin.name)
+    if error := DNS_LABEL.check(source):  # It becomes a part of the repository's location.
+        raise InvalidInput(error, path="source")
     policy = policies.get(source) or policies.get(origin.name)
     if not origin.target and policy is None:
         raise FailedPrecondition(f"volume {source} has no backup settings: name a target")

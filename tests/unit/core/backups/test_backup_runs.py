@@ -128,6 +128,11 @@ def refusal(action, *arguments, **options):
     return str(raised.value)
 
 
+@pytest.mark.parametrize("source", ["../state", "Data", "data\n"])
+def test_a_restore_reads_only_the_repository_of_a_volume(source):
+    assert "is not a DNS label" in refusal(Cluster(used()).restore, source=source)
+
+
 def test_a_backup_starts_at_its_time_and_not_again_before_the_next():
     cluster = Cluster(used())
     assert (cluster.status().runs, runs.decide(cluster.state, NOON, str).wake_at) == ((), NIGHT)
