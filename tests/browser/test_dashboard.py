@@ -12,7 +12,7 @@ from warren.model.jobs import JobPolicy
 from warren.model.services import ServiceSpec
 from warren.model.stores import StoreEngine
 from warren.state.commands import AddNode
-from warren.testing.builders import a_floating_node, a_node, a_portable_runtime, a_spec
+from warren.testing.builders import a_node, a_portable_runtime, a_spec
 
 from tests.browser import journeys
 from tests.browser.browser import Tab, tab
@@ -368,17 +368,3 @@ async def at(opened: Tab, site: Site, screen: str) -> Page:
     await expect(opened.page.locator("header .name")).to_be_attached()
     await opened.page.goto(site.base + SCREENS[screen])
     return opened.page
-
-
-async def test_the_nodes_show_their_floating_addresses(chrome: Browser) -> None:
-    async with a_site() as site, tab(chrome, await sign_in(site)) as opened:
-        for node in (a_floating_node("w2", held=True, problem="<b>x</b>"), a_floating_node("w3")):
-            await site.manager.context.store.propose(AddNode(node=node))
-        await expect(opened.page.locator("header .name")).to_have_text("root")
-
-        await opened.page.goto(f"{site.base}/nodes")
-        await expect(opened.page.get_by_text("192.0.2.100")).to_have_text(
-            ["holds 192.0.2.100 <b>x</b>"]
-        )
-        await opened.page.goto(f"{site.base}/nodes/w3")
-        await expect(opened.page.get_by_text("standby for 192.0.2.100")).to_be_visible()

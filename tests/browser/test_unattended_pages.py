@@ -37,7 +37,8 @@ async def site() -> AsyncIterator[Site]:
         failed = replace(run, phase=BackupPhase.FAILED, ended_at=now, message=HOSTILE)
         node = store.state.node_named("w2")
         held = FloatingAddress(address="192.0.2.10", held=True, since=now, problem=HOSTILE)
-        described = replace(node.description, floating_addresses=(held,))
+        standby = FloatingAddress(address="192.0.2.11", since=now)
+        described = replace(node.description, floating_addresses=(held, standby))
         commands = (
             c.BeginBackupRun(name="data", run=run),
             c.SetBackupRun(name="data", run=failed, expected=run.phase, now=now),
@@ -54,7 +55,7 @@ async def site() -> AsyncIterator[Site]:
         ("/volumes", ("never",)),
         ("/cluster", ("chat", "no errors")),
         ("/nodes", ("holds 192.0.2.10", HOSTILE)),
-        ("/nodes/w2", ("holds 192.0.2.10", HOSTILE)),
+        ("/nodes/w2", ("holds 192.0.2.10", HOSTILE, "standby for 192.0.2.11")),
     ],
 )
 async def test_a_page_shows_the_state(chrome: Browser, site: Site, path, texts) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import socket
 import ssl
 import tempfile
 from collections.abc import AsyncIterator
@@ -124,6 +125,8 @@ async def response_of(reader: asyncio.StreamReader) -> HttpResponse:
 async def a_site(ports: tuple[int, int] = (0, 0)) -> AsyncIterator[Site]:
     """Starts a new cluster, and yields its gateway. `ports` are as for `running_manager`."""
     address = an_address()
+    # Fail if another site of this process has the port, because the gateway would wait for it.
+    socket.create_server((address, PORT)).close()
     async with running_manager(address, ports, gateway_port=PORT) as manager:
         await manager.manager.gateway.wait_open()
         control = warren_pb2_grpc.ControlStub(manager.channel)
