@@ -20,7 +20,7 @@ from warren.bootstrap import node_files
 from warren.client import Client
 from warren.client.readiness import backups as backup_waits
 from warren.config import Config
-from warren.core.backups import requests
+from warren.core.backups.snapshots import choose
 from warren.drivers.restic.repository import Repository
 from warren.files import write_atomic
 from warren.images import sources
@@ -91,7 +91,7 @@ def fetch_state(
     """Writes the backup file with one of these identities, or else the latest before `at`."""
     states = _tagged(repository.snapshots(), STATE_TAG)
     resumed = [each for each in states if each.tags[1] in marks]
-    snapshot = requests.choose(resumed or states, f"repository {repository.location}", at=at)
+    snapshot = choose(resumed or states, f"repository {repository.location}", at=at)
     with tempfile.TemporaryDirectory() as parent:
         shutil.copyfile(repository.restore(snapshot.id, Path(parent)) / STATE_FILE, path)
     return snapshot

@@ -10,14 +10,15 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from warren.client import Client
-from warren.core.backups import settings as backup_settings
 from warren.core.images import views as image_views
 from warren.core.volumes import stack_volumes, volume_data
 from warren.model import units
 from warren.model.accesses import Access
+from warren.model.backups import BackupView
 from warren.model.pushed_images import PushedImageView
 from warren.model.views import VolumeView
 from warren.model.volumes import DataState, Volume, VolumeCopy
+from warren.state import backups
 from warren.state.cluster import ClusterState
 from warren.store import encryption
 
@@ -88,9 +89,12 @@ def predict(backup: ClusterState, files: Mapping[str, Collection[str]], user: st
     `files` has the names in the directories of volumes and of image blobs, by node name. `user`
     runs the restore, and gets a new credential from it.
     """
-    backup_of = backup_settings.of_volumes(backup, datetime.now(UTC))
+    views = {
+        name: BackupView(source=source, status=backups.status_of(backup, source))
+        for name, source in backups.sources(backups.policies(backup)).items()
+    }
     volumes = (
-        replace(_predict_volume(backup, each, files), backup=backup_of(name))
+        replace(_predict_volume(backup, each, files), backup=views.get(name))
         for name, each in sorted(backup.volumes.items())
     )
     blobs = {f"sha256:{name}" for names in files.values() for name in names}
@@ -147,7 +151,7 @@ def steps(gaps: Gaps, commands: Commands) -> Iterator[dict[str, str]]:
 
 
 def _can_pause(backup: ClusterState) -> bool:
-    return bool(backup_settings.all_of(backup) or backup.notifications.heartbeat_secret)
+    return bool(backups.schedules(backup) or backup.notifications.heartbeat_secret)
 
 
 def _volume_step(view: VolumeView, commands: Commands) -> dict[str, str]:

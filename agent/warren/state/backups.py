@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Mapping
 
 from warren.model import slot_templates
-from warren.model.backups import STATE, BackupPolicy, BackupStatus
+from warren.model.backups import STATE, BackupPolicy, BackupSchedule, BackupStatus
 from warren.state.cluster import ClusterState
 
 
@@ -23,6 +23,18 @@ def policies(state: ClusterState) -> Mapping[str, BackupPolicy]:
         if policy is not None and not volume.removing:
             found[name] = policy
     return found
+
+
+def schedules(state: ClusterState) -> Mapping[str, BackupSchedule]:
+    """Returns the settings of the volumes by name, and those of the state."""
+    own = state.cluster.spec.state_backup if state.cluster is not None else None
+    return {**policies(state), **({STATE: own} if own is not None else {})}
+
+
+def sources(found: Mapping[str, BackupPolicy]) -> Mapping[str, str]:
+    """Returns the volume whose snapshots each protected volume is restored from."""
+    copies = {policy.copy_of: name for name, policy in found.items() if policy.copy_of}
+    return {**copies, **{name: name for name in found}}
 
 
 def status_of(state: ClusterState, name: str) -> BackupStatus:

@@ -1,11 +1,10 @@
 """Checks and plans a user's request for a backup, a restore test or a restore."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
 from warren.core.backups import runs, settings
-from warren.model.backups import STATE, BackupAction, BackupPhase, BackupPlan, BackupRun, Snapshot
+from warren.model.backups import STATE, BackupAction, BackupPhase, BackupPlan, BackupRun
 from warren.model.constraints import DNS_LABEL
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.model.nodes import Node, NodeState
@@ -33,8 +32,8 @@ def backup(
     """Plans a backup or a test. If any run is in progress, the plan has it and is unchanged."""
     if name != STATE:
         _require(state, name)
-        name = settings.sources(backups.policies(state)).get(name, name)
-    own, status = settings.all_of(state).get(name), backups.status_of(state, name)
+        name = backups.sources(backups.policies(state)).get(name, name)
+    own, status = backups.schedules(state).get(name), backups.status_of(state, name)
     what = f"volume {name}" if name != STATE else "the state"
     if own is None:
         remedy = "set its backup" if name != STATE else "set warren_state_backup and run site.yml"
@@ -54,7 +53,7 @@ def backup(
 def reader(state: ClusterState, origin: Origin, now: datetime, run_id: str) -> BackupRun:
     """Returns a restore without its snapshot, on any node that can list the repository."""
     volume, policies = _require(state, origin.name), backups.policies(state)
-    source = origin.source or settings.sources(policies).get(origin.name, origin.name)
+    source = origin.source or backups.sources(policies).get(origin.name, origin.name)
     if error := DNS_LABEL.check(source):  # It becomes a part of the repository's location.
         raise InvalidInput(error, path="source")
     policy = policies.get(source) or policies.get(origin.name)
@@ -99,29 +98,6 @@ def restore(state: ClusterState, origin: Origin, run: BackupRun) -> BackupPlan:
         warnings = (f"the current data of volume {name} is deleted",)
     tasks = sorted(task.name for task in mounts.live_tasks(state, name) if task.node_id)
     return BackupPlan(changed=True, name=name, run=run, tasks=tuple(tasks), warnings=warnings)
-
-
-def choose(
-    snapshots: Sequence[Snapshot],
-    what: str,
-    *,
-    prefix: str = "",
-    at: datetime | None = None,
-    series: str = "",
-) -> Snapshot:
-    """Returns the snapshot with this ID, or else the latest that is not after `at`.
-
-    It prefers the given series, because another cluster may use the same target and volume name.
-    """
-    found = [each for each in snapshots if each.id.startswith(prefix.lower())]
-    if prefix and len(found) > 1:
-        raise InvalidInput(f"{prefix} matches {len(found)} snapshots", path="snapshot")
-    found = [each for each in found if at is None or each.created_at.replace(microsecond=0) <= at]
-    if not found:
-        which = f" {prefix}" if prefix else f" from before {at:%Y-%m-%d %H:%M:%S} UTC" if at else ""
-        oldest = f": the oldest is {snapshots[0].label}" if snapshots and at else ""
-        raise NotFound(f"{what} has no snapshot{which}{oldest}")
-    return max(reversed(found), key=lambda each: each.series == series)
 
 
 def _require(state: ClusterState, name: str) -> Volume:

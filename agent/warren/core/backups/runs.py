@@ -44,7 +44,7 @@ def live(state: ClusterState) -> Mapping[str, BackupRun]:
 
 def decide(state: ClusterState, now: datetime, new_id: Callable[[], str]) -> Decision:
     """Returns the next command for each volume, and for the state."""
-    schedules, running = settings.all_of(state), live(state)
+    schedules, running = backups.schedules(state), live(state)
     active = Counter(run.node_id for run in running.values() if run.phase is not BackupPhase.QUEUED)
     commands: list[Command | None] = []
     wake_ups: list[datetime | None] = []

@@ -1,6 +1,6 @@
 """Validates backup settings, and says when they next take effect or what prevents that."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from datetime import datetime
 
 from warren.core.base.decisions import is_in_future
@@ -118,22 +118,10 @@ def plan_lines(
     return (f"the next backup is due {when}",)
 
 
-def all_of(state: ClusterState) -> Mapping[str, BackupSchedule]:
-    """Returns the settings of the volumes by name, and those of the state."""
-    own = state.cluster.spec.state_backup if state.cluster is not None else None
-    return {**backups.policies(state), **({STATE: own} if own is not None else {})}
-
-
-def sources(policies: Mapping[str, BackupPolicy]) -> Mapping[str, str]:
-    """Returns the volume whose snapshots each protected volume is restored from."""
-    copies = {policy.copy_of: name for name, policy in policies.items() if policy.copy_of}
-    return {**copies, **{name: name for name in policies}}
-
-
 def of_volumes(state: ClusterState, now: datetime) -> Callable[[str], BackupView | None]:
     """Returns the function that describes the backups of a volume, if it has any."""
     policies = backups.policies(state)
-    found = sources(policies)
+    found = backups.sources(policies)
     return lambda name: (
         _view(state, found[name], policies[found[name]], now) if name in found else None
     )

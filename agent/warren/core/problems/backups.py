@@ -15,7 +15,7 @@ OVERDUE_AFTER = timedelta(minutes=30)
 
 def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
     """Yields the problems of the backups of all volumes, and of the state."""
-    schedules = settings.all_of(state)
+    schedules = backups.schedules(state)
     if schedules and state.cluster is not None and state.cluster.restored_at is not None:
         yield Subject(Kind.CLUSTER).warning(settings.PAUSED, state.cluster.restored_at)
         schedules = {}

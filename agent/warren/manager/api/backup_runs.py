@@ -11,6 +11,7 @@ from datetime import UTC
 
 from warren.api import convert, warren_pb2
 from warren.core.backups import requests, runs
+from warren.core.backups.snapshots import choose
 from warren.manager.api.kind_api import state_after
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
@@ -60,7 +61,7 @@ class BackupRunsApi:
         origin, state = _origin(request, request.node), await self._context.store.barrier()
         now, run_id = self._context.now(), caller.mark or self._context.new_id()
         run = requests.reader(state, origin, now, run_id)
-        snapshot = requests.choose(
+        snapshot = choose(
             await self._list(origin.name, run),
             f"volume {run.source} in backup target {run.target}",
             prefix=request.snapshot,

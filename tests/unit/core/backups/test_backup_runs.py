@@ -5,6 +5,7 @@ from datetime import timedelta
 
 import pytest
 from warren.core.backups import requests, runs, settings
+from warren.core.backups.snapshots import choose
 from warren.core.plans import volumes
 from warren.core.problems import backups as problems
 from warren.core.volume_moves import requests as move_requests
@@ -486,9 +487,9 @@ def test_a_snapshot_is_chosen_by_id_by_time_and_from_the_own_series():
         for n, series in enumerate(("own", "own", "other"))
     ]
 
-    assert requests.choose(found, "it", series="own") == second
-    assert requests.choose(found, "it", series="new") == foreign
-    assert requests.choose(found, "it", prefix="A2", series="own") == foreign
-    assert requests.choose(found, "it", at=NOON + hour / 2) == first
-    assert refusal(requests.choose, found, "it", prefix="a") == "snapshot: a matches 3 snapshots"
-    assert "the oldest is a0" in refusal(requests.choose, found, "it", at=NOON - hour)
+    assert choose(found, "it", series="own") == second
+    assert choose(found, "it", series="new") == foreign
+    assert choose(found, "it", prefix="A2", series="own") == foreign
+    assert choose(found, "it", at=NOON + hour / 2) == first
+    assert refusal(choose, found, "it", prefix="a") == "snapshot: a matches 3 snapshots"
+    assert "the oldest is a0" in refusal(choose, found, "it", at=NOON - hour)
