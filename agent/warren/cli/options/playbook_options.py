@@ -23,10 +23,12 @@ def disable_grpc_fork_handlers() -> None:
     The handlers start gRPC's threads in the child, and these can abort it when it closes its files.
     Ansible must not inherit the variable, because its forked workers use gRPC.
     """
-    from unittest import mock
-
-    with mock.patch.dict(os.environ, GRPC_ENABLE_FORK_SUPPORT="0"):
-        import_module("warren.client")
+    name = "GRPC_ENABLE_FORK_SUPPORT"
+    given = {name: os.environ[name]} if name in os.environ else {}
+    os.environ[name] = "0"
+    import_module("warren.client")
+    del os.environ[name]
+    os.environ.update(given)
 
 
 def add(parser: argparse.ArgumentParser, *, variables: str) -> None:
