@@ -176,6 +176,22 @@ async def test_a_lasting_warning_does_not_hide_the_next_failure_of_its_object(ri
     ]
 
 
+@pytest.mark.parametrize("severity", [Severity.WARNING, Severity.CRITICAL])
+async def test_a_further_problem_of_an_object_is_sent_once(rig: Rig, severity: Severity) -> None:
+    old, full = WEB.problem(severity, "old"), WEB.problem(severity, "full")
+    for problems in ([old], [full, old], [old], [old, replace(full, expected=True)], [old, full]):
+        rig.problems = problems
+        await rig.wait(11 * MINUTE)
+        rig.elect_new_leader()
+        await rig.wait(MINUTE)
+
+    assert [body.replace(f"{severity.value}: service web: ", "") for body in rig.bodies()] == [
+        "old",
+        "full\nold",
+        "old\nfull",
+    ]
+
+
 async def test_a_node_with_50_services_is_one_message_that_starts_with_the_node(rig: Rig) -> None:
     rig.problems = [DOWN]
     await rig.wait(MINUTE / 6)

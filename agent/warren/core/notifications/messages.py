@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from warren.core.base import names
-from warren.core.notifications.sightings import LEVELS, Sighting, Sightings, Timing
+from warren.core.notifications.sightings import LEVELS, Key, Sighting, Sightings, Timing
 from warren.core.problems.problem import Kind, Problem, Severity, format_minute
 from warren.model.notifications import Alert, NotificationChannel, ReceiverStatus
 from warren.model.units import format_duration
@@ -58,7 +58,9 @@ def due(
     ended = [alert for key, alert in told.items() if key not in alerts]
     if not (new or repeated or ended or status.error):
         return None
-    lines = [line(problem) for key in (*new, *repeated) if (problem := problems[key])]
+    lines = [
+        text for key in (*new, *repeated) for text in _lines(problems[key], channel, sightings)
+    ]
     lines += [_resolved_line(each, sightings, now) for each in ended]
     if len(lines) > LINES_MAX:
         lines[LINES_MAX - 1 :] = [f"and {len(lines) - LINES_MAX + 1} more; run warren problems"]
@@ -92,12 +94,13 @@ def _open_alerts(
     ordered = sorted(objects, key=lambda each: (_KIND_ORDER.get(each[0], 0), each))
     for level in (each for each in LEVELS if each.reaches(channel.severity)):
         for kind, name in [each for each in ordered if each in objects]:
-            before, seen = told.get((kind, name)), sightings.by_key.get((kind, name, level))
+            before, seen = told.get((kind, name)), sightings.by_key.get(Key(kind, name, level))
             was_told = before is not None and before.severity.reaches(level)
-            if was_told and sightings.has_ended((kind, name, level), timing, now):
+            if was_told and sightings.has_ended(Key(kind, name, level), timing, now):
                 continue
             if before is not None and before.severity is level:
-                yield before, seen.problem if seen else None
+                has_grown = sightings.has_grown(Key(kind, name, channel.severity), before.sent_at)
+                yield replace(before, sent_at=now) if has_grown else before, seen and seen.problem
             elif seen is not None and (was_told or _is_new(state, channel, seen)):
                 since = before.since if before else seen.open_since or now
                 alert = Alert(kind=kind, name=name, severity=level, since=since, sent_at=now)
@@ -105,6 +108,18 @@ def _open_alerts(
             else:
                 continue
             objects.remove((kind, name))
+
+
+def _lines(
+    first: Problem | None, channel: NotificationChannel, sightings: Sightings
+) -> Iterator[str]:
+    """Yields the line of an alert's problem, and those of the object's other current problems."""
+    if first is None:
+        return
+    yield line(first)
+    for each in sightings.of_object(Key(first.kind.value, first.name, channel.severity)):
+        if each.present_since is not None and each.problem.message != first.message:
+            yield line(each.problem)
 
 
 def _is_new(state: ClusterState, channel: NotificationChannel, seen: Sighting) -> bool:
@@ -155,7 +170,7 @@ def line(problem: Problem) -> str:
 
 
 def _resolved_line(alert: Alert, sightings: Sightings, now: datetime) -> str:
-    seen = sightings.by_key.get((alert.kind, alert.name, alert.severity))
+    seen = sightings.by_key.get(Key(alert.kind, alert.name, alert.severity))
     minutes = ((seen.seen_at if seen else now) - alert.since) // timedelta(minutes=1)
     length = format_duration(timedelta(minutes=max(minutes, 1)))
     return f"resolved: {_as_text(_subject(alert.kind, alert.name))} (after {length})"

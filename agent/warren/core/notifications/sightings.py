@@ -7,20 +7,29 @@ is absent while its task runs. So a problem is identified by its object and seve
     ends    when it has been absent for much longer than the delay
 
 A critical problem also counts as a warning, so an object can go from one to the other without
-ending. An expected problem opens nothing, but keeps an open one from ending.
+ending. An expected problem opens nothing, but keeps an open one from ending. The further problems
+of an object are only counted: the key of the second one stands for "at least two".
 """
 
-from collections.abc import Iterable, Mapping
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from typing import NamedTuple
 
 from warren.core.problems.problem import Problem, Severity
 
 LEVELS = (Severity.CRITICAL, Severity.WARNING)
 APPEARANCES_MIN = 3
 
-Key = tuple[str, str, Severity]
-"""The kind and the name of an object, and one of `LEVELS`."""
+
+class Key(NamedTuple):
+    """An object, one of `LEVELS`, and the position among its problems that reach this level."""
+
+    kind: str
+    name: str
+    level: Severity
+    position: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,15 +75,32 @@ class Sightings:
         found = self.by_key.get(key)
         return now - (found.seen_at if found else self.started_at) >= timing.ends_after
 
+    def of_object(self, key: Key) -> Iterator[Sighting]:
+        """Yields the sightings of the key and of all later positions."""
+        while found := self.by_key.get(key):
+            yield found
+            key = key._replace(position=key.position + 1)
+
+    def has_grown(self, key: Key, since: datetime) -> bool:
+        """Returns True if a further problem of the object has opened, and began after `since`.
+
+        A new leader cannot know when the problems began that it finds at first.
+        """
+        starts = (each.open_since for each in self.of_object(key._replace(position=1)))
+        return any(each and each > max(since, self.started_at) for each in starts)
+
 
 def observe(
     known: Sightings, problems: Iterable[Problem], timing: Timing, now: datetime
 ) -> Sightings:
     """Returns the sightings after a look at the problems, which are sorted by urgency."""
     current: dict[Key, Problem] = {}
+    counts = Counter[Key]()
     for problem in sorted(problems, key=lambda each: each.expected):
         for level in filter(problem.severity.reaches, LEVELS):
-            current.setdefault((problem.kind.value, problem.name, level), problem)
+            key = Key(problem.kind.value, problem.name, level)
+            current[key._replace(position=counts[key])] = problem
+            counts[key] += 1
     found = {
         key: replace(each, present_since=None, open_since=None if has_ended else each.open_since)
         for key, each in known.by_key.items()
