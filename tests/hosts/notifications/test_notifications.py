@@ -36,6 +36,8 @@ for file in /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt;
 done
 """
 SECONDS = 240
+NOT_ABOUT_DISKS = "(?!warning: manager .* storage is slow|resolved: manager )"
+"""Leaves out what a busy test machine causes. That warning can end during a later test."""
 
 
 @pytest.fixture(scope="module")
@@ -59,15 +61,10 @@ def web(servers):
     return servers[0]
 
 
-def lines(web, pattern=""):
-    """Returns the matching lines of all messages, except for what a busy test machine causes."""
+def lines(web, pattern=NOT_ABOUT_DISKS):
+    """Returns the matching lines of all messages."""
     found = (line for each in web.under() for line in each.body.splitlines())
-    return [line for line in found if re.match(pattern, line) and not is_about_disk(web, line)]
-
-
-def is_about_disk(web, line):
-    slow = re.findall(r"(manager \w+): its storage is slow", str(web.received))
-    return "storage is slow" in line or any(line.startswith(f"resolved: {m}") for m in slow)
+    return [line for line in found if re.match(pattern, line)]
 
 
 def wait_for_line(web, pattern):
@@ -149,7 +146,7 @@ def test_a_crash_loop_sends_one_message_and_one_more_when_it_is_fixed(web, serve
     assert "crasher" in CLUSTER.warren("problems", succeeds=False)
 
     CLUSTER.deploy(hello("crasher", command=["/bin/busybox", "sleep", "1d"]))
-    wait_for_line(web, "resolved")
+    wait_for_line(web, "resolved: service crasher")
 
     assert [line.split(":")[0] for line in lines(web)] == ["critical", "resolved"]
     assert "hunter2" not in str(web.received)
