@@ -23,6 +23,8 @@ TESTS = {
         # These call the programs of transient units in their own process.
         "--ignore=tests/unit/drivers/volumes/moving",
         "--ignore=tests/unit/drivers/volumes/test_directory_moves.py",
+        # Only managers use this driver. The suite notifications runs it in their unit.
+        "--ignore=tests/unit/drivers/test_notification_sender.py",
         # Hosts have no Hypothesis.
         "--ignore=tests/unit/drivers/balancer/test_balancer_plan.py",
         "--ignore=tests/unit/drivers/wireguard/test_mesh_peers.py",
