@@ -260,7 +260,7 @@ def test_two_holders_fail_the_playbook_and_end_with_the_partition(cluster: Clust
 
     assert "allow VRRP (IP protocol 112) between them" in output
     holder()
-    wait_until(lambda: floating.status(ADDRESS) == 200, seconds=5)
+    wait_until(lambda: floating.status(ADDRESS) == 200, seconds=15)
 
 
 @pytest.mark.parametrize(

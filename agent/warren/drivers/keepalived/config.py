@@ -77,7 +77,8 @@ def render(
             "vrrp_startup_delay 2",
             # After a partition, the node that steps down makes the other correct the ARP caches.
             "vrrp_higher_prio_send_advert true",
-            "vrrp_garp_master_refresh 30",
+            # That advertisement can be lost, so the holder also corrects them regularly.
+            "vrrp_garp_master_refresh 5",
         ),
         *_block(
             "vrrp_script proxy",

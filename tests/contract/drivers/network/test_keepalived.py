@@ -173,3 +173,17 @@ def test_the_end_of_a_partition_leaves_one_holder_in_arp_caches(
     wait_holder(winner, loser)
     wait_until(lambda: resolves_to(winner), seconds=3)
     assert "src fd49::12 " in run("ip route get fd49::11", netns=winner.netns)
+
+
+def test_the_holder_corrects_arp_caches_that_name_another_node(
+    new_host: Callable[..., Host],
+) -> None:
+    loser, winner = new_host(11, *OWN), new_host(12, *OWN)
+    assign(loser, winner, drained=(loser,))
+    wait_holder(winner, loser)
+    run(f"ping -c1 -W5 {ADDRESS}")
+    hardware = run("ip -brief link show eth0", netns=loser.netns).split()[2]
+
+    for _ in range(2):  # A new holder repeats its announcement once in any case.
+        run(f"ip neighbor replace {ADDRESS} lladdr {hardware} dev lan nud stale")
+        wait_until(lambda: resolves_to(winner), seconds=15)
