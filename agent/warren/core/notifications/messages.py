@@ -100,7 +100,8 @@ def _open_alerts(
                 continue
             if before is not None and before.severity is level:
                 has_grown = sightings.has_grown(Key(kind, name, channel.severity), before.sent_at)
-                yield replace(before, sent_at=now) if has_grown else before, seen and seen.problem
+                alert = replace(before, sent_at=now) if has_grown else before
+                yield alert, seen.problem if seen else None
             elif seen is not None and (was_told or _is_new(state, channel, seen)):
                 since = before.since if before else seen.open_since or now
                 alert = Alert(kind=kind, name=name, severity=level, since=since, sent_at=now)
