@@ -25,6 +25,7 @@ CONTRACTS = {
     "FakeReserve": ("contract/drivers/runtime/test_reserve.py", "either"),
     "FakeResolver": ("contract/drivers/network/test_resolver.py", "resolver"),
     "FakeRuntime": ("contract/drivers/runtime/test_runtime.py", "runtime"),
+    "FakeSender": ("contract/drivers/test_notification_delivery.py", "sender"),
     "FakeTaskFiles": ("contract/drivers/test_task_files.py", "open_files"),
     "FakeTaskNetwork": ("contract/drivers/runtime/test_task_network.py", "configured"),
     "FakeVolumes": ("contract/drivers/test_volumes.py", "subject"),

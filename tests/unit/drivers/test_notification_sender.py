@@ -10,7 +10,6 @@ import pytest
 from warren.drivers.outbound import notifications
 from warren.drivers.outbound.notifications import NotificationSender
 from warren.model.problems import Severity
-from warren.testing.fake_notifications import FakeSender
 
 from tests.harness import receivers
 from tests.harness.receivers import TOKEN, Received, Receiver
@@ -38,25 +37,6 @@ def trust(monkeypatch: pytest.MonkeyPatch, directory: Path) -> None:
 
 async def send(url: str) -> str:
     return await NotificationSender().send(url.encode(), TITLE, BODY, Severity.CRITICAL)
-
-
-@pytest.mark.parametrize("sender", [NotificationSender, FakeSender])
-async def test_a_sender_returns_the_reason_for_a_failure_and_nothing_otherwise(
-    web: Receiver, sender: type[NotificationSender]
-) -> None:
-    urls, subject = (web.url(), web.url("http")), sender()
-
-    async def outcomes() -> list[str]:
-        sent = await subject.send(urls[0].encode(), TITLE, BODY, Severity.CRITICAL)
-        return [sent, await subject.ping(urls[1].encode())]
-
-    assert await outcomes() == ["", ""]
-
-    web.status = 429
-    if isinstance(subject, FakeSender):
-        subject.errors = dict.fromkeys(urls, "HTTP status 429")
-
-    assert await outcomes() == ["HTTP status 429"] * 2
 
 
 async def test_a_url_from_a_windows_file_works_and_a_private_ca_must_be_trusted(
