@@ -65,6 +65,8 @@ class Alert:
     severity: Severity
     since: datetime
     sent_at: datetime
+    problems: int = 0
+    """The number of problems that the object had at that time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -192,6 +192,30 @@ async def test_a_further_problem_of_an_object_is_sent_once(rig: Rig, severity: S
     ]
 
 
+async def test_a_new_leader_sends_the_further_problem_that_its_predecessor_did_not(
+    rig: Rig,
+) -> None:
+    rig.problems = [WEB.warning("old")]
+    await rig.wait(MINUTE)
+    rig.problems.append(WEB.warning("full"))
+    rig.elect_new_leader()
+    await rig.wait(HOUR)
+
+    assert [len(each.splitlines()) for each in rig.bodies()] == [1, 2]
+
+
+async def test_a_new_leader_sends_the_warnings_that_follow_a_failure(rig: Rig) -> None:
+    rig.problems = [WEB.critical("down")]
+    await rig.wait(MINUTE)
+    rig.elect_new_leader()
+    for message in ("old", "full"):
+        rig.problems = [*rig.problems[:-1], WEB.warning(message), WEB.info("starting")]
+        await rig.wait(MINUTE)
+    await rig.wait(HOUR)
+
+    assert rig.bodies()[1:] == ["warning: service web: old\nwarning: service web: full"]
+
+
 async def test_a_node_with_50_services_is_one_message_that_starts_with_the_node(rig: Rig) -> None:
     rig.problems = [DOWN]
     await rig.wait(MINUTE / 6)

@@ -98,13 +98,14 @@ def _open_alerts(
             was_told = before is not None and before.severity.reaches(level)
             if was_told and sightings.has_ended(Key(kind, name, level), timing, now):
                 continue
-            if before is not None and before.severity is level:
-                has_grown = sightings.has_grown(Key(kind, name, channel.severity), before.sent_at)
-                alert = replace(before, sent_at=now) if has_grown else before
-                yield alert, seen.problem if seen else None
+            whole = Key(kind, name, channel.severity)
+            is_same = before is not None and before.severity is level
+            if before and is_same and not (seen and sightings.has_grown(whole, before)):
+                yield before, seen.problem if seen else None
             elif seen is not None and (was_told or _is_new(state, channel, seen)):
                 since = before.since if before else seen.open_since or now
                 alert = Alert(kind=kind, name=name, severity=level, since=since, sent_at=now)
+                alert = replace(alert, problems=sightings.count(whole))
                 yield alert, replace(seen.problem, severity=level)
             else:
                 continue

@@ -18,6 +18,7 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from warren.core.problems.problem import Problem, Severity
+from warren.model.notifications import Alert
 
 LEVELS = (Severity.CRITICAL, Severity.WARNING)
 APPEARANCES_MIN = 3
@@ -81,13 +82,21 @@ class Sightings:
             yield found
             key = key._replace(position=key.position + 1)
 
-    def has_grown(self, key: Key, since: datetime) -> bool:
-        """Returns True if a further problem of the object has opened, and began after `since`.
+    def count(self, key: Key) -> int:
+        """Returns the number of the object's problems that are present or open."""
+        return sum(bool(each.present_since or each.open_since) for each in self.of_object(key))
 
-        A new leader cannot know when the problems began that it finds at first.
+    def has_grown(self, key: Key, told: Alert) -> bool:
+        """Returns True if the object has an open problem that the alert did not include.
+
+        A new leader cannot know when the problems began that it finds at first, and so counts them.
         """
-        starts = (each.open_since for each in self.of_object(key._replace(position=1)))
-        return any(each and each > max(since, self.started_at) for each in starts)
+        since = max(told.sent_at, self.started_at)
+        further = enumerate(self.of_object(key._replace(position=1)), start=1)
+        return any(
+            each.open_since and (position >= told.problems or each.open_since > since)
+            for position, each in further
+        )
 
 
 def observe(
