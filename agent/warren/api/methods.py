@@ -17,6 +17,8 @@ OPERATOR = "operator"
 """A user with full access, authenticated by certificate or as root on a manager's Unix socket."""
 DEPLOYER = "deployer"
 """A user who changes workloads, but not the cluster, its credentials or its admission policies."""
+PLANNER = "planner"
+"""A user who reads, and makes the dry runs that a deployer can make."""
 VIEWER = "viewer"
 """A read-only user, who never sees secret values."""
 BACKUP = "backup"
@@ -30,7 +32,7 @@ ANYONE: frozenset[str] = frozenset()
 """Allows every caller, including those without a certificate."""
 USERS = frozenset({OPERATOR, MANAGER})
 DEPLOYERS = USERS | {DEPLOYER}
-READERS = DEPLOYERS | {VIEWER}
+READERS = DEPLOYERS | {PLANNER, VIEWER}
 NODES = frozenset({MANAGER, WORKER})
 
 

@@ -45,6 +45,8 @@ FIELDS_SINCE: Mapping[tuple[str, str], int] = {
     ("DeleteNodeRequest", "followed_by"): 7,
     ("ApplyDeclarationRequest", "try_policies"): 7,
     ("ApplyDeclarationRequest", "spare"): 7,
+    ("CreateTokenRequest", "stacks"): 7,
+    ("IssueOperatorCertificateRequest", "stacks"): 7,
     ("CreateTokenRequest", "not_after"): 7,
     ("IssueOperatorCertificateRequest", "not_after"): 7,
 }

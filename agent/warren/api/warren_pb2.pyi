@@ -1105,6 +1105,7 @@ class _AccessRoleEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_AccessRole
     ACCESS_ROLE_VIEWER: _AccessRole.ValueType  # 1
     ACCESS_ROLE_BACKUP: _AccessRole.ValueType  # 2
     ACCESS_ROLE_DEPLOYER: _AccessRole.ValueType  # 3
+    ACCESS_ROLE_PLANNER: _AccessRole.ValueType  # 4
 
 class AccessRole(_AccessRole, metaclass=_AccessRoleEnumTypeWrapper): ...
 
@@ -1112,6 +1113,7 @@ ACCESS_ROLE_OPERATOR: AccessRole.ValueType  # 0
 ACCESS_ROLE_VIEWER: AccessRole.ValueType  # 1
 ACCESS_ROLE_BACKUP: AccessRole.ValueType  # 2
 ACCESS_ROLE_DEPLOYER: AccessRole.ValueType  # 3
+ACCESS_ROLE_PLANNER: AccessRole.ValueType  # 4
 Global___AccessRole: _TypeAlias = AccessRole  # noqa: Y015
 
 class _ObjectKind:
@@ -7375,6 +7377,27 @@ Global___TestNotificationResponse: _TypeAlias = TestNotificationResponse  # noqa
 class ClusterSpec(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    @_typing.final
+    class StacksEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        @_builtins.property
+        def value(self) -> Global___StackSettings: ...
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: Global___StackSettings | None = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _typing.Literal["value", b"value"]  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     NAME_FIELD_NUMBER: _builtins.int
     MESH_NETWORK_FIELD_NUMBER: _builtins.int
     TASK_NETWORK_FIELD_NUMBER: _builtins.int
@@ -7403,6 +7426,7 @@ class ClusterSpec(_message.Message):
     BORDER_PORT_FIELD_NUMBER: _builtins.int
     PROTECT_NODES_FIELD_NUMBER: _builtins.int
     STATE_BACKUP_FIELD_NUMBER: _builtins.int
+    STACKS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     mesh_network: _builtins.str
     task_network: _builtins.str
@@ -7442,6 +7466,8 @@ class ClusterSpec(_message.Message):
     def identity_lifetime(self) -> _duration_pb2.Duration: ...
     @_builtins.property
     def state_backup(self) -> Global___BackupSchedule: ...
+    @_builtins.property
+    def stacks(self) -> _containers.MessageMap[_builtins.str, Global___StackSettings]: ...
     def __init__(
         self,
         *,
@@ -7473,16 +7499,113 @@ class ClusterSpec(_message.Message):
         border_port: _builtins.int = ...,
         protect_nodes: _builtins.bool = ...,
         state_backup: Global___BackupSchedule | None = ...,
+        stacks: _abc.Mapping[_builtins.str, Global___StackSettings] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "node_down_after", b"node_down_after", "notifications", b"notifications", "state_backup", b"state_backup"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "notifications", b"notifications", "protect_nodes", b"protect_nodes", "raft_port", b"raft_port", "state_backup", b"state_backup", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "notifications", b"notifications", "protect_nodes", b"protect_nodes", "raft_port", b"raft_port", "stacks", b"stacks", "state_backup", b"state_backup", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__state_backup: _TypeAlias = _typing.Literal["state_backup"]  # noqa: Y015
     _WhichOneofArgType__state_backup: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType__state_backup) -> _WhichOneofReturnType__state_backup | None: ...
 
 Global___ClusterSpec: _TypeAlias = ClusterSpec  # noqa: Y015
+
+@_typing.final
+class StackSettings(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    HOSTS_FIELD_NUMBER: _builtins.int
+    PUBLISHED_PORTS_FIELD_NUMBER: _builtins.int
+    MAX_PRIORITY_FIELD_NUMBER: _builtins.int
+    SHARED_FIELD_NUMBER: _builtins.int
+    QUOTA_FIELD_NUMBER: _builtins.int
+    max_priority: Global___Priority.ValueType
+    @_builtins.property
+    def hosts(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def published_ports(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def shared(self) -> Global___SharedObjects: ...
+    @_builtins.property
+    def quota(self) -> Global___StackQuota: ...
+    def __init__(
+        self,
+        *,
+        hosts: _abc.Iterable[_builtins.str] | None = ...,
+        published_ports: _abc.Iterable[_builtins.str] | None = ...,
+        max_priority: Global___Priority.ValueType = ...,
+        shared: Global___SharedObjects | None = ...,
+        quota: Global___StackQuota | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["quota", b"quota", "shared", b"shared"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["hosts", b"hosts", "max_priority", b"max_priority", "published_ports", b"published_ports", "quota", b"quota", "shared", b"shared"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___StackSettings: _TypeAlias = StackSettings  # noqa: Y015
+
+@_typing.final
+class SharedObjects(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SECRETS_FIELD_NUMBER: _builtins.int
+    CONFIGS_FIELD_NUMBER: _builtins.int
+    VOLUMES_FIELD_NUMBER: _builtins.int
+    SERVICES_FIELD_NUMBER: _builtins.int
+    IMAGES_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def secrets(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def configs(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def volumes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def services(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def images(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        secrets: _abc.Iterable[_builtins.str] | None = ...,
+        configs: _abc.Iterable[_builtins.str] | None = ...,
+        volumes: _abc.Iterable[_builtins.str] | None = ...,
+        services: _abc.Iterable[_builtins.str] | None = ...,
+        images: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["configs", b"configs", "images", b"images", "secrets", b"secrets", "services", b"services", "volumes", b"volumes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SharedObjects: _TypeAlias = SharedObjects  # noqa: Y015
+
+@_typing.final
+class StackQuota(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CPUS_FIELD_NUMBER: _builtins.int
+    MEMORY_FIELD_NUMBER: _builtins.int
+    TASKS_FIELD_NUMBER: _builtins.int
+    cpus: _builtins.float
+    memory: _builtins.int
+    tasks: _builtins.int
+    def __init__(
+        self,
+        *,
+        cpus: _builtins.float = ...,
+        memory: _builtins.int = ...,
+        tasks: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["cpus", b"cpus", "memory", b"memory", "tasks", b"tasks"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___StackQuota: _TypeAlias = StackQuota  # noqa: Y015
 
 @_typing.final
 class Cluster(_message.Message):
@@ -7732,6 +7855,7 @@ class Access(_message.Message):
     TOKEN_HASH_FIELD_NUMBER: _builtins.int
     CONTROLS_FIELD_NUMBER: _builtins.int
     NOT_AFTER_FIELD_NUMBER: _builtins.int
+    STACKS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     name: _builtins.str
     role: Global___AccessRole.ValueType
@@ -7748,6 +7872,8 @@ class Access(_message.Message):
     def controls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def not_after(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def stacks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -7762,10 +7888,11 @@ class Access(_message.Message):
         token_hash: _builtins.str = ...,
         controls: _abc.Iterable[_builtins.str] | None = ...,
         not_after: _timestamp_pb2.Timestamp | None = ...,
+        stacks: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_not_after", b"_not_after", "expires_at", b"expires_at", "issued_at", b"issued_at", "not_after", b"not_after", "valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_not_after", b"_not_after", "controls", b"controls", "expires_at", b"expires_at", "id", b"id", "issued_at", b"issued_at", "issued_by", b"issued_by", "name", b"name", "not_after", b"not_after", "revoked", b"revoked", "role", b"role", "token_hash", b"token_hash", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_not_after", b"_not_after", "controls", b"controls", "expires_at", b"expires_at", "id", b"id", "issued_at", b"issued_at", "issued_by", b"issued_by", "name", b"name", "not_after", b"not_after", "revoked", b"revoked", "role", b"role", "stacks", b"stacks", "token_hash", b"token_hash", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__not_after: _TypeAlias = _typing.Literal["not_after"]  # noqa: Y015
     _WhichOneofArgType__not_after: _TypeAlias = _typing.Literal["_not_after", b"_not_after"]  # noqa: Y015
@@ -21258,6 +21385,7 @@ class IssueOperatorCertificateRequest(_message.Message):
     VALID_FIELD_NUMBER: _builtins.int
     CONTROLS_FIELD_NUMBER: _builtins.int
     NOT_AFTER_FIELD_NUMBER: _builtins.int
+    STACKS_FIELD_NUMBER: _builtins.int
     csr: _builtins.str
     name: _builtins.str
     role: Global___AccessRole.ValueType
@@ -21269,6 +21397,10 @@ class IssueOperatorCertificateRequest(_message.Message):
     def not_after(self) -> _timestamp_pb2.Timestamp:
         """The final date, which no renewal passes."""
 
+    @_builtins.property
+    def stacks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """The stacks that the credential is limited to."""
+
     def __init__(
         self,
         *,
@@ -21278,10 +21410,11 @@ class IssueOperatorCertificateRequest(_message.Message):
         valid: _duration_pb2.Duration | None = ...,
         controls: _abc.Iterable[_builtins.str] | None = ...,
         not_after: _timestamp_pb2.Timestamp | None = ...,
+        stacks: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["not_after", b"not_after", "valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "csr", b"csr", "name", b"name", "not_after", b"not_after", "role", b"role", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "csr", b"csr", "name", b"name", "not_after", b"not_after", "role", b"role", "stacks", b"stacks", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -21329,6 +21462,7 @@ class CreateTokenRequest(_message.Message):
     VALID_FIELD_NUMBER: _builtins.int
     CONTROLS_FIELD_NUMBER: _builtins.int
     NOT_AFTER_FIELD_NUMBER: _builtins.int
+    STACKS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     role: Global___AccessRole.ValueType
     @_builtins.property
@@ -21339,6 +21473,10 @@ class CreateTokenRequest(_message.Message):
     def not_after(self) -> _timestamp_pb2.Timestamp:
         """The token expires by then, whatever `valid` is."""
 
+    @_builtins.property
+    def stacks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """The stacks that the token is limited to."""
+
     def __init__(
         self,
         *,
@@ -21347,10 +21485,11 @@ class CreateTokenRequest(_message.Message):
         valid: _duration_pb2.Duration | None = ...,
         controls: _abc.Iterable[_builtins.str] | None = ...,
         not_after: _timestamp_pb2.Timestamp | None = ...,
+        stacks: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["not_after", b"not_after", "valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "name", b"name", "not_after", b"not_after", "role", b"role", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["controls", b"controls", "name", b"name", "not_after", b"not_after", "role", b"role", "stacks", b"stacks", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

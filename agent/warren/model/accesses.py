@@ -38,6 +38,8 @@ class AccessRole(Enum):
     """The user can back up the cluster."""
     DEPLOYER = "deployer"
     """The user can change workloads, but not the cluster, its credentials or its policies."""
+    PLANNER = "planner"
+    """The user can read, and can make the dry runs that a deployer can make."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,6 +69,8 @@ class Access:
     """The custom resource kinds whose status it may write, and whose removals it may finish."""
     not_after: datetime | None = None
     """The final date, which no renewal passes."""
+    stacks: tuple[str, ...] = ()
+    """The stacks that it is limited to, or empty for the whole cluster."""
 
     @property
     def lifetime(self) -> timedelta:
@@ -135,6 +139,21 @@ def controlled_kinds(kinds: Iterable[str], role: AccessRole) -> tuple[str, ...]:
     if found and role not in (AccessRole.DEPLOYER, AccessRole.OPERATOR):
         message = f"requires the role deployer or operator, but the role is {role.value}"
         raise InvalidInput(message, path="controls")
+    return found
+
+
+def limited_stacks(
+    stacks: Iterable[str], role: AccessRole, configured: Collection[str], path: str = "stacks"
+) -> tuple[str, ...]:
+    """Returns the value of `Access.stacks` for the requested stacks, or raises InvalidInput."""
+    found = tuple(sorted(set(stacks)))
+    if found and role in (AccessRole.OPERATOR, AccessRole.BACKUP):
+        message = f"requires the role deployer, planner or viewer, but the role is {role.value}"
+        raise InvalidInput(message, path=path)
+    for stack in found:
+        if stack not in configured:
+            message = f"the cluster's settings have no stack {stack!r}; add it to warren_stacks"
+            raise InvalidInput(message, path=path)
     return found
 
 

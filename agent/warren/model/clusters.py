@@ -12,6 +12,7 @@ from warren.model.certificates import AcmeSettings
 from warren.model.constraints import (
     DNS_LABEL,
     DNS_NAME,
+    STACK,
     DurationRange,
     NameServer,
     Network,
@@ -26,6 +27,7 @@ from warren.model.notifications import NotificationSettings
 from warren.model.provenance import Provenance
 from warren.model.records import dataclass
 from warren.model.services import Secret
+from warren.model.stack_settings import StackSettings
 
 _IDENTITY_LIFETIMES = DurationRange(timedelta(seconds=30), timedelta(days=365))
 
@@ -107,6 +109,8 @@ class ClusterSpec:
     """The schedule for backups of the state. Their target is a file on the managers, because they
     contain the key of the CA.
     """
+    stacks: Mapping[Annotated[str, STACK], StackSettings] = field(default_factory=dict)
+    """The stacks that credentials can be limited to, with their grants and quotas."""
 
     @property
     def effective_link_network(self) -> str:

@@ -289,6 +289,24 @@ class Sysctl:
 
 
 @dataclass(frozen=True, slots=True)
+class PortRange:
+    """Requires a port, or two ports with a hyphen between them."""
+
+    def check(self, value: object) -> str | None:
+        assert isinstance(value, str)
+        ports = self.parse(value)
+        if ports and ports[0] >= 1 and ports[-1] <= 65535:
+            return None
+        return f"{value!r} is not a port or a range of ports, such as 8100-8199"
+
+    @staticmethod
+    def parse(text: str) -> range:
+        """Returns the ports, or an empty range if the text has another form."""
+        found = re.fullmatch(r"\s*([0-9]{1,5})\s*(?:[-:]\s*([0-9]{1,5})\s*)?", text)
+        return range(int(found[1]), int(found[2] or found[1]) + 1) if found else range(0)
+
+
+@dataclass(frozen=True, slots=True)
 class WebHost:
     """Requires a host name, a wildcard (`*.` and a name), or `*`, in any accepted spelling."""
 

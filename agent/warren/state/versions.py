@@ -138,6 +138,8 @@ _ROUTE_FIELDS_V6 = (
 FIELDS_SINCE: dict[tuple[type, str], int] = {
     (Access, "controls"): 6,
     (Access, "not_after"): 7,
+    (Access, "stacks"): 7,
+    (ClusterSpec, "stacks"): 7,
     (ServiceSpec, "update"): 2,
     (UpdatePolicy, "pin"): 3,
     (Pin, "headers"): 5,
@@ -297,6 +299,7 @@ VALUES_SINCE: Mapping[Enum, int] = {
     RouteTls.PASSTHROUGH: 6,
     RouteProtocol.HTTPS: 6,
     AccessRole.DEPLOYER: 6,
+    AccessRole.PLANNER: 7,
     ObjectKind.IMPORT: 6,
     ObjectKind.ADMISSION_POLICY: 6,
     ObjectKind.CUSTOM_RESOURCE_DEFINITION: 6,

@@ -27,6 +27,7 @@ from warren.model.accesses import (
     check_validity,
     controlled_kinds,
     id_before,
+    limited_stacks,
 )
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.pki import certificates
@@ -51,7 +52,7 @@ class AccessesApi:
         self, request: warren_pb2.IssueOperatorCertificateRequest, caller: ApiCaller
     ) -> warren_pb2.IssueOperatorCertificateResponse:
         access_id = caller.mark or self._context.new_call()[:8]
-        access = self._requested(request, caller, request.name, OPERATOR_LIFETIME)
+        access = await self._requested(request, caller, request.name, OPERATOR_LIFETIME)
         access = replace(access, id=access_id)
         return await self._issue_certificate(request.csr, access, caller)
 
@@ -59,7 +60,7 @@ class AccessesApi:
         self, request: warren_pb2.CreateTokenRequest, caller: ApiCaller
     ) -> warren_pb2.AccessToken:
         """Creates an API token. A retry returns the same token, although its text is not stored."""
-        access = self._requested(request, caller, request.name or caller.name, TOKEN_LIFETIME)
+        access = await self._requested(request, caller, request.name or caller.name, TOKEN_LIFETIME)
         key = cluster_of(await self._context.store.barrier()).ca_key
         token = access_tokens.new(key=key, call=caller.key() or self._context.new_call())
         access = replace(access, id=token.id, token_hash=token.secret_hash)
@@ -116,7 +117,9 @@ class AccessesApi:
         async with self._changing:
             return await execute_write(self._context, options, decide)
 
-    def _requested(self, request: Any, caller: ApiCaller, name: str, valid: timedelta) -> Access:
+    async def _requested(
+        self, request: Any, caller: ApiCaller, name: str, valid: timedelta
+    ) -> Access:
         """Returns the credential that a request asks for, without an ID. `valid` is the default."""
         if error := USER_NAME.check(name):
             raise InvalidInput(error, path="name")
@@ -126,6 +129,7 @@ class AccessesApi:
         if request.HasField("not_after"):  # A certificate has no fractions of a second.
             not_after = request.not_after.ToDatetime(tzinfo=UTC).replace(microsecond=0)
         check_validity(valid, not_after, now)
+        configured = cluster_of(await self._context.store.barrier()).spec.stacks
         access = Access(
             id="",
             name=name,
@@ -136,6 +140,7 @@ class AccessesApi:
             expires_at=now,
             controls=controlled_kinds(request.controls, _role(request)),
             not_after=not_after,
+            stacks=limited_stacks(request.stacks, _role(request), configured),
         )
         return replace(access, expires_at=access.expiry_from(now))
 

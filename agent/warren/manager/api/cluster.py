@@ -56,6 +56,7 @@ MUTABLE_FIELDS = (
     "border_port",
     "protect_nodes",
     "state_backup",
+    "stacks",
 )
 """The fields of `ClusterSpec` that can change, including everything nested in them. The others are
 part of every node's files and network, so they are fixed when the cluster is created.
