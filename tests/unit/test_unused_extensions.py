@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 LIBRARIES = (
-    *("apprise", "cel_expr_python", "jsonschema_rs"),
+    *("apprise", "cel_expr_python", "jsonschema_rs", "jwt"),
     *("warren.manager.notifier", "warren.sdk", "warren.drivers.keepalived"),
 )
 PROGRAM = """

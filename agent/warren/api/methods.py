@@ -188,6 +188,7 @@ METHODS: tuple[Method, ...] = (
     Method("Managers", "ReportImagePruning", NODES, changes=True),
     Method("Managers", "GetLeader", NODES | READERS | {BACKUP, PEER}, leader=False),
     Method("Managers", "GetMember", NODES | READERS | {BACKUP}, leader=False),
+    Method("Managers", "IssueLogin", frozenset({MANAGER}), changes=True),
     Method("Managers", "UnlockMember", frozenset({MANAGER}), changes=True, leader=False),
     # The response contains the key that encrypts the log in etcd.
     Method("Managers", "GetLogLocation", frozenset({MANAGER}), leader=False),

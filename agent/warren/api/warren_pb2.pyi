@@ -7425,6 +7425,7 @@ class ClusterSpec(_message.Message):
     LINK_NETWORK_FIELD_NUMBER: _builtins.int
     BORDER_PORT_FIELD_NUMBER: _builtins.int
     PROTECT_NODES_FIELD_NUMBER: _builtins.int
+    IDENTITY_PROVIDERS_FIELD_NUMBER: _builtins.int
     STATE_BACKUP_FIELD_NUMBER: _builtins.int
     STACKS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
@@ -7465,6 +7466,8 @@ class ClusterSpec(_message.Message):
     @_builtins.property
     def identity_lifetime(self) -> _duration_pb2.Duration: ...
     @_builtins.property
+    def identity_providers(self) -> _containers.RepeatedCompositeFieldContainer[Global___IdentityProvider]: ...
+    @_builtins.property
     def state_backup(self) -> Global___BackupSchedule: ...
     @_builtins.property
     def stacks(self) -> _containers.MessageMap[_builtins.str, Global___StackSettings]: ...
@@ -7498,12 +7501,13 @@ class ClusterSpec(_message.Message):
         link_network: _builtins.str = ...,
         border_port: _builtins.int = ...,
         protect_nodes: _builtins.bool = ...,
+        identity_providers: _abc.Iterable[Global___IdentityProvider] | None = ...,
         state_backup: Global___BackupSchedule | None = ...,
         stacks: _abc.Mapping[_builtins.str, Global___StackSettings] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "node_down_after", b"node_down_after", "notifications", b"notifications", "state_backup", b"state_backup"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "notifications", b"notifications", "protect_nodes", b"protect_nodes", "raft_port", b"raft_port", "stacks", b"stacks", "state_backup", b"state_backup", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "identity_providers", b"identity_providers", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "notifications", b"notifications", "protect_nodes", b"protect_nodes", "raft_port", b"raft_port", "stacks", b"stacks", "state_backup", b"state_backup", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__state_backup: _TypeAlias = _typing.Literal["state_backup"]  # noqa: Y015
     _WhichOneofArgType__state_backup: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup"]  # noqa: Y015
@@ -7841,6 +7845,201 @@ class JoinToken(_message.Message):
 Global___JoinToken: _TypeAlias = JoinToken  # noqa: Y015
 
 @_typing.final
+class LoginRule(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    WHEN_FIELD_NUMBER: _builtins.int
+    ROLE_FIELD_NUMBER: _builtins.int
+    STACKS_FIELD_NUMBER: _builtins.int
+    when: _builtins.str
+    role: Global___AccessRole.ValueType
+    @_builtins.property
+    def stacks(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        when: _builtins.str = ...,
+        role: Global___AccessRole.ValueType = ...,
+        stacks: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["role", b"role", "stacks", b"stacks", "when", b"when"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___LoginRule: _TypeAlias = LoginRule  # noqa: Y015
+
+@_typing.final
+class IdentityProvider(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    ISSUER_FIELD_NUMBER: _builtins.int
+    CLIENT_ID_FIELD_NUMBER: _builtins.int
+    AUDIENCE_FIELD_NUMBER: _builtins.int
+    SCOPES_FIELD_NUMBER: _builtins.int
+    USER_CLAIM_FIELD_NUMBER: _builtins.int
+    VALID_FIELD_NUMBER: _builtins.int
+    CA_CERTIFICATE_FIELD_NUMBER: _builtins.int
+    RULES_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    issuer: _builtins.str
+    client_id: _builtins.str
+    audience: _builtins.str
+    user_claim: _builtins.str
+    ca_certificate: _builtins.str
+    @_builtins.property
+    def scopes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def valid(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def rules(self) -> _containers.RepeatedCompositeFieldContainer[Global___LoginRule]: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        issuer: _builtins.str = ...,
+        client_id: _builtins.str = ...,
+        audience: _builtins.str = ...,
+        scopes: _abc.Iterable[_builtins.str] | None = ...,
+        user_claim: _builtins.str = ...,
+        valid: _duration_pb2.Duration | None = ...,
+        ca_certificate: _builtins.str = ...,
+        rules: _abc.Iterable[Global___LoginRule] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["valid", b"valid"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["audience", b"audience", "ca_certificate", b"ca_certificate", "client_id", b"client_id", "issuer", b"issuer", "name", b"name", "rules", b"rules", "scopes", b"scopes", "user_claim", b"user_claim", "valid", b"valid"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IdentityProvider: _TypeAlias = IdentityProvider  # noqa: Y015
+
+@_typing.final
+class ProviderLogin(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    PROVIDER_FIELD_NUMBER: _builtins.int
+    ISSUER_FIELD_NUMBER: _builtins.int
+    SUB_FIELD_NUMBER: _builtins.int
+    RULE_FIELD_NUMBER: _builtins.int
+    provider: _builtins.str
+    issuer: _builtins.str
+    sub: _builtins.str
+    rule: _builtins.str
+    def __init__(
+        self,
+        *,
+        provider: _builtins.str = ...,
+        issuer: _builtins.str = ...,
+        sub: _builtins.str = ...,
+        rule: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["issuer", b"issuer", "provider", b"provider", "rule", b"rule", "sub", b"sub"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ProviderLogin: _TypeAlias = ProviderLogin  # noqa: Y015
+
+@_typing.final
+class UsedToken(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    DIGEST_FIELD_NUMBER: _builtins.int
+    KEPT_UNTIL_FIELD_NUMBER: _builtins.int
+    digest: _builtins.str
+    @_builtins.property
+    def kept_until(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        digest: _builtins.str = ...,
+        kept_until: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["kept_until", b"kept_until"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["digest", b"digest", "kept_until", b"kept_until"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___UsedToken: _TypeAlias = UsedToken  # noqa: Y015
+
+@_typing.final
+class AddLogin(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ACCESS_FIELD_NUMBER: _builtins.int
+    TOKEN_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def access(self) -> Global___Access: ...
+    @_builtins.property
+    def token(self) -> Global___UsedToken: ...
+    def __init__(
+        self,
+        *,
+        access: Global___Access | None = ...,
+        token: Global___UsedToken | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "token", b"token"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "token", b"token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AddLogin: _TypeAlias = AddLogin  # noqa: Y015
+
+@_typing.final
+class ForgetUsedToken(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    DIGEST_FIELD_NUMBER: _builtins.int
+    digest: _builtins.str
+    def __init__(
+        self,
+        *,
+        digest: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["digest", b"digest"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ForgetUsedToken: _TypeAlias = ForgetUsedToken  # noqa: Y015
+
+@_typing.final
+class IssueLoginRequest(_message.Message):
+    """Without `csr`, the credential is a bearer token, and the response has no certificate."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ACCESS_FIELD_NUMBER: _builtins.int
+    TOKEN_FIELD_NUMBER: _builtins.int
+    CSR_FIELD_NUMBER: _builtins.int
+    csr: _builtins.str
+    @_builtins.property
+    def access(self) -> Global___Access: ...
+    @_builtins.property
+    def token(self) -> Global___UsedToken: ...
+    def __init__(
+        self,
+        *,
+        access: Global___Access | None = ...,
+        token: Global___UsedToken | None = ...,
+        csr: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "token", b"token"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "csr", b"csr", "token", b"token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___IssueLoginRequest: _TypeAlias = IssueLoginRequest  # noqa: Y015
+
+@_typing.final
 class Access(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7852,6 +8051,8 @@ class Access(_message.Message):
     VALID_FIELD_NUMBER: _builtins.int
     EXPIRES_AT_FIELD_NUMBER: _builtins.int
     REVOKED_FIELD_NUMBER: _builtins.int
+    LOGIN_FIELD_NUMBER: _builtins.int
+    ISSUED_WITH_FIELD_NUMBER: _builtins.int
     TOKEN_HASH_FIELD_NUMBER: _builtins.int
     CONTROLS_FIELD_NUMBER: _builtins.int
     NOT_AFTER_FIELD_NUMBER: _builtins.int
@@ -7861,6 +8062,7 @@ class Access(_message.Message):
     role: Global___AccessRole.ValueType
     issued_by: _builtins.str
     revoked: _builtins.bool
+    issued_with: _builtins.str
     token_hash: _builtins.str
     @_builtins.property
     def issued_at(self) -> _timestamp_pb2.Timestamp: ...
@@ -7868,6 +8070,8 @@ class Access(_message.Message):
     def valid(self) -> _duration_pb2.Duration: ...
     @_builtins.property
     def expires_at(self) -> _timestamp_pb2.Timestamp: ...
+    @_builtins.property
+    def login(self) -> Global___ProviderLogin: ...
     @_builtins.property
     def controls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -7885,17 +8089,24 @@ class Access(_message.Message):
         valid: _duration_pb2.Duration | None = ...,
         expires_at: _timestamp_pb2.Timestamp | None = ...,
         revoked: _builtins.bool = ...,
+        login: Global___ProviderLogin | None = ...,
+        issued_with: _builtins.str = ...,
         token_hash: _builtins.str = ...,
         controls: _abc.Iterable[_builtins.str] | None = ...,
         not_after: _timestamp_pb2.Timestamp | None = ...,
         stacks: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_not_after", b"_not_after", "expires_at", b"expires_at", "issued_at", b"issued_at", "not_after", b"not_after", "valid", b"valid"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_login", b"_login", "_not_after", b"_not_after", "expires_at", b"expires_at", "issued_at", b"issued_at", "login", b"login", "not_after", b"not_after", "valid", b"valid"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_not_after", b"_not_after", "controls", b"controls", "expires_at", b"expires_at", "id", b"id", "issued_at", b"issued_at", "issued_by", b"issued_by", "name", b"name", "not_after", b"not_after", "revoked", b"revoked", "role", b"role", "stacks", b"stacks", "token_hash", b"token_hash", "valid", b"valid"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_login", b"_login", "_not_after", b"_not_after", "controls", b"controls", "expires_at", b"expires_at", "id", b"id", "issued_at", b"issued_at", "issued_by", b"issued_by", "issued_with", b"issued_with", "login", b"login", "name", b"name", "not_after", b"not_after", "revoked", b"revoked", "role", b"role", "stacks", b"stacks", "token_hash", b"token_hash", "valid", b"valid"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__login: _TypeAlias = _typing.Literal["login"]  # noqa: Y015
+    _WhichOneofArgType__login: _TypeAlias = _typing.Literal["_login", b"_login"]  # noqa: Y015
     _WhichOneofReturnType__not_after: _TypeAlias = _typing.Literal["not_after"]  # noqa: Y015
     _WhichOneofArgType__not_after: _TypeAlias = _typing.Literal["_not_after", b"_not_after"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__login) -> _WhichOneofReturnType__login | None: ...
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__not_after) -> _WhichOneofReturnType__not_after | None: ...
 
 Global___Access: _TypeAlias = Access  # noqa: Y015
@@ -8379,6 +8590,27 @@ class ClusterState(_message.Message):
         def WhichOneof(self, oneof_group: _Never) -> None: ...
 
     @_typing.final
+    class UsedTokensEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        @_builtins.property
+        def value(self) -> Global___UsedToken: ...
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: Global___UsedToken | None = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _typing.Literal["value", b"value"]  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+    @_typing.final
     class LeasesEntry(_message.Message):
         DESCRIPTOR: _descriptor.Descriptor
 
@@ -8541,6 +8773,7 @@ class ClusterState(_message.Message):
     ADMISSION_POLICIES_FIELD_NUMBER: _builtins.int
     RANKINGS_FIELD_NUMBER: _builtins.int
     ACCESSES_FIELD_NUMBER: _builtins.int
+    USED_TOKENS_FIELD_NUMBER: _builtins.int
     LEASES_FIELD_NUMBER: _builtins.int
     ROUTES_FIELD_NUMBER: _builtins.int
     CERTIFICATES_FIELD_NUMBER: _builtins.int
@@ -8583,6 +8816,8 @@ class ClusterState(_message.Message):
     @_builtins.property
     def accesses(self) -> _containers.MessageMap[_builtins.str, Global___Access]: ...
     @_builtins.property
+    def used_tokens(self) -> _containers.MessageMap[_builtins.str, Global___UsedToken]: ...
+    @_builtins.property
     def leases(self) -> _containers.MessageMap[_builtins.str, Global___Lease]: ...
     @_builtins.property
     def routes(self) -> _containers.MessageMap[_builtins.str, Global___StoredRoute]: ...
@@ -8618,6 +8853,7 @@ class ClusterState(_message.Message):
         admission_policies: _abc.Mapping[_builtins.str, Global___AdmissionPolicy] | None = ...,
         rankings: _abc.Mapping[_builtins.str, Global___Ranking] | None = ...,
         accesses: _abc.Mapping[_builtins.str, Global___Access] | None = ...,
+        used_tokens: _abc.Mapping[_builtins.str, Global___UsedToken] | None = ...,
         leases: _abc.Mapping[_builtins.str, Global___Lease] | None = ...,
         routes: _abc.Mapping[_builtins.str, Global___StoredRoute] | None = ...,
         certificates: _abc.Mapping[_builtins.str, Global___Certificate] | None = ...,
@@ -8629,7 +8865,7 @@ class ClusterState(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_audit", b"_audit", "_cluster", b"_cluster", "_secret_keys", b"_secret_keys", "audit", b"audit", "cluster", b"cluster", "secret_keys", b"secret_keys"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_audit", b"_audit", "_cluster", b"_cluster", "_secret_keys", b"_secret_keys", "accesses", b"accesses", "admission_policies", b"admission_policies", "audit", b"audit", "certificates", b"certificates", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "edge_problems", b"edge_problems", "image_tags", b"image_tags", "images", b"images", "imports", b"imports", "index", b"index", "leases", b"leases", "nodes", b"nodes", "peerings", b"peerings", "rankings", b"rankings", "receivers", b"receivers", "routes", b"routes", "secret_keys", b"secret_keys", "secrets", b"secrets", "services", b"services", "tasks", b"tasks", "tokens", b"tokens", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_audit", b"_audit", "_cluster", b"_cluster", "_secret_keys", b"_secret_keys", "accesses", b"accesses", "admission_policies", b"admission_policies", "audit", b"audit", "certificates", b"certificates", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "edge_problems", b"edge_problems", "image_tags", b"image_tags", "images", b"images", "imports", b"imports", "index", b"index", "leases", b"leases", "nodes", b"nodes", "peerings", b"peerings", "rankings", b"rankings", "receivers", b"receivers", "routes", b"routes", "secret_keys", b"secret_keys", "secrets", b"secrets", "services", b"services", "tasks", b"tasks", "tokens", b"tokens", "used_tokens", b"used_tokens", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__audit: _TypeAlias = _typing.Literal["audit"]  # noqa: Y015
     _WhichOneofArgType__audit: _TypeAlias = _typing.Literal["_audit", b"_audit"]  # noqa: Y015
@@ -11554,6 +11790,8 @@ class Command(_message.Message):
     SET_IMAGE_PRUNING_FIELD_NUMBER: _builtins.int
     PUT_ACCESS_FIELD_NUMBER: _builtins.int
     REMOVE_ACCESS_FIELD_NUMBER: _builtins.int
+    ADD_LOGIN_FIELD_NUMBER: _builtins.int
+    FORGET_USED_TOKEN_FIELD_NUMBER: _builtins.int
     SET_CA_FIELD_NUMBER: _builtins.int
     SET_IDENTITY_CA_FIELD_NUMBER: _builtins.int
     SET_PREEMPTION_FIELD_NUMBER: _builtins.int
@@ -11730,6 +11968,10 @@ class Command(_message.Message):
     @_builtins.property
     def remove_access(self) -> Global___RemoveAccess: ...
     @_builtins.property
+    def add_login(self) -> Global___AddLogin: ...
+    @_builtins.property
+    def forget_used_token(self) -> Global___ForgetUsedToken: ...
+    @_builtins.property
     def set_ca(self) -> Global___SetCa: ...
     @_builtins.property
     def set_identity_ca(self) -> Global___SetIdentityCa: ...
@@ -11896,6 +12138,8 @@ class Command(_message.Message):
         set_image_pruning: Global___SetImagePruning | None = ...,
         put_access: Global___PutAccess | None = ...,
         remove_access: Global___RemoveAccess | None = ...,
+        add_login: Global___AddLogin | None = ...,
+        forget_used_token: Global___ForgetUsedToken | None = ...,
         set_ca: Global___SetCa | None = ...,
         set_identity_ca: Global___SetIdentityCa | None = ...,
         set_preemption: Global___SetPreemption | None = ...,
@@ -11948,11 +12192,11 @@ class Command(_message.Message):
         set_file_import: Global___SetFileImport | None = ...,
         transaction: Global___Transaction | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_backup_run", b"begin_backup_run", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_backup_run", b"set_backup_run", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_receiver_status", b"set_receiver_status", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "take_over", b"take_over", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_login", b"add_login", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_backup_run", b"begin_backup_run", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_used_token", b"forget_used_token", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_backup_run", b"set_backup_run", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_receiver_status", b"set_receiver_status", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "take_over", b"take_over", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_backup_run", b"begin_backup_run", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_backup_run", b"set_backup_run", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_receiver_status", b"set_receiver_status", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "take_over", b"take_over", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_invitation", b"accept_invitation", "add_join_token", b"add_join_token", "add_login", b"add_login", "add_node", b"add_node", "add_run_tasks", b"add_run_tasks", "add_secret_key", b"add_secret_key", "allow_key_switch", b"allow_key_switch", "assign_task", b"assign_task", "attach_image_volumes", b"attach_image_volumes", "batch", b"batch", "begin_backup_run", b"begin_backup_run", "begin_store_move", b"begin_store_move", "begin_volume_move", b"begin_volume_move", "cancel_volume_move", b"cancel_volume_move", "command", b"command", "create_cluster", b"create_cluster", "create_task", b"create_task", "end_run", b"end_run", "expire_ranking", b"expire_ranking", "finish_custom_resource_deletion", b"finish_custom_resource_deletion", "finish_key_rotation", b"finish_key_rotation", "forget_certificate", b"forget_certificate", "forget_peer", b"forget_peer", "forget_service", b"forget_service", "forget_used_token", b"forget_used_token", "forget_volume", b"forget_volume", "forget_volume_leftover", b"forget_volume_leftover", "hold_volume", b"hold_volume", "lock_secret_keys", b"lock_secret_keys", "offer_node_key", b"offer_node_key", "put_access", b"put_access", "put_admission_policy", b"put_admission_policy", "put_certificate", b"put_certificate", "put_cluster_spec", b"put_cluster_spec", "put_config", b"put_config", "put_custom_resource", b"put_custom_resource", "put_custom_resource_definition", b"put_custom_resource_definition", "put_image", b"put_image", "put_image_tag", b"put_image_tag", "put_import", b"put_import", "put_invitation", b"put_invitation", "put_node_spec", b"put_node_spec", "put_peering_spec", b"put_peering_spec", "put_ranking", b"put_ranking", "put_route", b"put_route", "put_secret", b"put_secret", "put_service", b"put_service", "put_volume", b"put_volume", "queue_restart", b"queue_restart", "record_analysis", b"record_analysis", "redeem_invitation", b"redeem_invitation", "release_lease", b"release_lease", "release_volume", b"release_volume", "remove_access", b"remove_access", "remove_admission_policy", b"remove_admission_policy", "remove_config", b"remove_config", "remove_custom_resource", b"remove_custom_resource", "remove_custom_resource_definition", b"remove_custom_resource_definition", "remove_image", b"remove_image", "remove_import", b"remove_import", "remove_join_token", b"remove_join_token", "remove_node", b"remove_node", "remove_peering", b"remove_peering", "remove_ranking", b"remove_ranking", "remove_route", b"remove_route", "remove_secret", b"remove_secret", "remove_service", b"remove_service", "remove_task", b"remove_task", "remove_volume", b"remove_volume", "rename_node", b"rename_node", "renew_lease", b"renew_lease", "replace_task", b"replace_task", "request_key_rotation", b"request_key_rotation", "reseal_secrets", b"reseal_secrets", "resume_volume", b"resume_volume", "scale_service", b"scale_service", "set_autoscale_problem", b"set_autoscale_problem", "set_backup_run", b"set_backup_run", "set_ca", b"set_ca", "set_calendar", b"set_calendar", "set_custom_resource_status", b"set_custom_resource_status", "set_dialer_credential", b"set_dialer_credential", "set_edge_problems", b"set_edge_problems", "set_export_numbers", b"set_export_numbers", "set_file_import", b"set_file_import", "set_held_ports", b"set_held_ports", "set_identity_ca", b"set_identity_ca", "set_image_copies", b"set_image_copies", "set_image_pruning", b"set_image_pruning", "set_links", b"set_links", "set_node_conditions", b"set_node_conditions", "set_node_description", b"set_node_description", "set_node_public_key", b"set_node_public_key", "set_node_seen_address", b"set_node_seen_address", "set_node_status", b"set_node_status", "set_peering_catalog", b"set_peering_catalog", "set_peering_problem", b"set_peering_problem", "set_preemption", b"set_preemption", "set_receiver_status", b"set_receiver_status", "set_rollout", b"set_rollout", "set_secret_keys", b"set_secret_keys", "set_service_vip", b"set_service_vip", "set_stop_timeout", b"set_stop_timeout", "set_task_desired", b"set_task_desired", "set_task_status", b"set_task_status", "set_volume_data", b"set_volume_data", "set_volume_move", b"set_volume_move", "set_webhook_problem", b"set_webhook_problem", "start_rollout", b"start_rollout", "start_run", b"start_run", "start_service", b"start_service", "stop_service", b"stop_service", "take_lease", b"take_lease", "take_over", b"take_over", "transaction", b"transaction", "withdraw_task", b"withdraw_task"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "queue_restart", "stop_service", "start_service", "set_stop_timeout", "attach_image_volumes", "put_image_tag", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "set_volume_data", "hold_volume", "resume_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "begin_backup_run", "set_backup_run", "take_over", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_import", "remove_import", "put_custom_resource_definition", "remove_custom_resource_definition", "put_custom_resource", "remove_custom_resource", "set_custom_resource_status", "finish_custom_resource_deletion", "put_ranking", "expire_ranking", "remove_ranking", "put_admission_policy", "remove_admission_policy", "set_webhook_problem", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_receiver_status", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "forget_peer", "set_file_import", "transaction"]  # noqa: Y015
+    _WhichOneofReturnType_command: _TypeAlias = _typing.Literal["create_cluster", "put_cluster_spec", "put_service", "remove_service", "forget_service", "add_node", "put_node_spec", "set_node_description", "set_node_status", "set_node_public_key", "remove_node", "create_task", "assign_task", "set_task_desired", "set_task_status", "remove_task", "add_join_token", "remove_join_token", "batch", "withdraw_task", "set_service_vip", "set_node_seen_address", "request_key_rotation", "offer_node_key", "allow_key_switch", "finish_key_rotation", "set_held_ports", "replace_task", "queue_restart", "stop_service", "start_service", "set_stop_timeout", "attach_image_volumes", "put_image_tag", "start_rollout", "set_rollout", "record_analysis", "set_secret_keys", "put_secret", "remove_secret", "put_config", "remove_config", "add_secret_key", "reseal_secrets", "put_volume", "remove_volume", "forget_volume", "release_volume", "set_volume_data", "hold_volume", "resume_volume", "begin_volume_move", "set_volume_move", "cancel_volume_move", "begin_backup_run", "set_backup_run", "take_over", "forget_volume_leftover", "lock_secret_keys", "set_image_pruning", "put_access", "remove_access", "add_login", "forget_used_token", "set_ca", "set_identity_ca", "set_preemption", "start_run", "set_calendar", "add_run_tasks", "end_run", "take_lease", "renew_lease", "release_lease", "put_route", "remove_route", "put_import", "remove_import", "put_custom_resource_definition", "remove_custom_resource_definition", "put_custom_resource", "remove_custom_resource", "set_custom_resource_status", "finish_custom_resource_deletion", "put_ranking", "expire_ranking", "remove_ranking", "put_admission_policy", "remove_admission_policy", "set_webhook_problem", "put_certificate", "forget_certificate", "rename_node", "set_edge_problems", "set_receiver_status", "set_node_conditions", "begin_store_move", "scale_service", "set_autoscale_problem", "put_image", "remove_image", "set_image_copies", "set_links", "set_export_numbers", "set_peering_catalog", "set_peering_problem", "set_dialer_credential", "accept_invitation", "put_invitation", "put_peering_spec", "redeem_invitation", "remove_peering", "forget_peer", "set_file_import", "transaction"]  # noqa: Y015
     _WhichOneofArgType_command: _TypeAlias = _typing.Literal["command", b"command"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType_command) -> _WhichOneofReturnType_command | None: ...
 

@@ -6511,6 +6511,11 @@ class ManagersStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.GetMemberRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.MemberView.FromString,
                 _registered_method=True)
+        self.IssueLogin = channel.unary_unary(
+                '/warren.v1.Managers/IssueLogin',
+                request_serializer=warren_dot_api_dot_warren__pb2.IssueLoginRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.IssueOperatorCertificateResponse.FromString,
+                _registered_method=True)
         self.UnlockMember = channel.unary_unary(
                 '/warren.v1.Managers/UnlockMember',
                 request_serializer=warren_dot_api_dot_warren__pb2.UnlockRequest.SerializeToString,
@@ -6575,6 +6580,13 @@ class ManagersServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def IssueLogin(self, request, context):
+        """Stores the credential for a token that the calling manager has verified.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def UnlockMember(self, request, context):
         """Unlocks the called manager. The leader calls this after it has received the key.
         """
@@ -6634,6 +6646,11 @@ def add_ManagersServicer_to_server(servicer, server):
                     servicer.GetMember,
                     request_deserializer=warren_dot_api_dot_warren__pb2.GetMemberRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.MemberView.SerializeToString,
+            ),
+            'IssueLogin': grpc.unary_unary_rpc_method_handler(
+                    servicer.IssueLogin,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.IssueLoginRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.IssueOperatorCertificateResponse.SerializeToString,
             ),
             'UnlockMember': grpc.unary_unary_rpc_method_handler(
                     servicer.UnlockMember,
@@ -6818,6 +6835,33 @@ class Managers:
             '/warren.v1.Managers/GetMember',
             warren_dot_api_dot_warren__pb2.GetMemberRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.MemberView.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def IssueLogin(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Managers/IssueLogin',
+            warren_dot_api_dot_warren__pb2.IssueLoginRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.IssueOperatorCertificateResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -1491,6 +1491,8 @@ class ManagersStub:
     """Any manager serves this from its own state, even without a quorum."""
     GetMember: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetMemberRequest, _warren_pb2.MemberView]
     """Returns the status of the called manager."""
+    IssueLogin: _grpc.UnaryUnaryMultiCallable[_warren_pb2.IssueLoginRequest, _warren_pb2.IssueOperatorCertificateResponse]
+    """Stores the credential for a token that the calling manager has verified."""
     UnlockMember: _grpc.UnaryUnaryMultiCallable[_warren_pb2.UnlockRequest, _warren_pb2.UnlockResponse]
     """Unlocks the called manager. The leader calls this after it has received the key."""
     GetLogLocation: _grpc.UnaryUnaryMultiCallable[_warren_pb2.GetLogLocationRequest, _warren_pb2.GetLogLocationResponse]
@@ -1511,6 +1513,8 @@ class ManagersAsyncStub(ManagersStub):
     """Any manager serves this from its own state, even without a quorum."""
     GetMember: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetMemberRequest, _warren_pb2.MemberView]  # type: ignore[assignment]
     """Returns the status of the called manager."""
+    IssueLogin: _aio.UnaryUnaryMultiCallable[_warren_pb2.IssueLoginRequest, _warren_pb2.IssueOperatorCertificateResponse]  # type: ignore[assignment]
+    """Stores the credential for a token that the calling manager has verified."""
     UnlockMember: _aio.UnaryUnaryMultiCallable[_warren_pb2.UnlockRequest, _warren_pb2.UnlockResponse]  # type: ignore[assignment]
     """Unlocks the called manager. The leader calls this after it has received the key."""
     GetLogLocation: _aio.UnaryUnaryMultiCallable[_warren_pb2.GetLogLocationRequest, _warren_pb2.GetLogLocationResponse]  # type: ignore[assignment]
@@ -1564,6 +1568,14 @@ class ManagersServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.MemberView, _abc.Awaitable[_warren_pb2.MemberView]]:
         """Returns the status of the called manager."""
+
+    @_abc_1.abstractmethod
+    def IssueLogin(
+        self,
+        request: _warren_pb2.IssueLoginRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.IssueOperatorCertificateResponse, _abc.Awaitable[_warren_pb2.IssueOperatorCertificateResponse]]:
+        """Stores the credential for a token that the calling manager has verified."""
 
     @_abc_1.abstractmethod
     def UnlockMember(

@@ -3,7 +3,6 @@
 from collections.abc import Collection, Iterable
 from datetime import UTC, datetime, timedelta
 from enum import Enum
-from typing import Annotated
 
 from warren.model import units
 from warren.model.constraints import DNS_LABEL, Pattern
@@ -43,6 +42,18 @@ class AccessRole(Enum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class ProviderLogin:
+    """The sign-in with an identity provider that a credential came from."""
+
+    provider: str
+    issuer: str
+    sub: str
+    """The provider's permanent ID of the user."""
+    rule: str
+    """The expression of the rule that matched."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Access:
     """A user's credential, which covers the first certificate and all its renewals.
 
@@ -50,7 +61,8 @@ class Access:
     """
 
     id: str
-    name: Annotated[str, USER_NAME]
+    name: str
+    """A `USER_NAME`, or for a sign-in the provider's name, a colon and the user's name."""
     role: AccessRole = AccessRole.OPERATOR
     issued_at: datetime
     issued_by: str = ""
@@ -71,6 +83,9 @@ class Access:
     """The final date, which no renewal passes."""
     stacks: tuple[str, ...] = ()
     """The stacks that it is limited to, or empty for the whole cluster."""
+    login: ProviderLogin | None = None
+    issued_with: str = ""
+    """The ID of the issuing operator's credential, if that came from a sign-in."""
 
     @property
     def lifetime(self) -> timedelta:
@@ -102,7 +117,8 @@ class Access:
         """The time at which it is deleted. Short-lived credentials must not pile up."""
         if self.revoked:
             return self.expires_at
-        return self.expires_at + min(self.lifetime, EXPIRED_RETENTION)
+        retention = EXPIRED_RETENTION if self.login is None else LIFETIME_MIN
+        return self.expires_at + min(self.lifetime, retention)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -185,6 +201,11 @@ def without_replaced(accesses: Collection[Access], now: datetime) -> list[Access
 def is_revoked(name: str, accesses: Iterable[Access]) -> bool:
     """Returns whether the user is already revoked, so that another revocation changes nothing."""
     return [each.revoked for each in accesses if each.name == name] == [True]
+
+
+def is_login_name(name: str) -> bool:
+    """Returns whether this is the name of a user of an identity provider."""
+    return ":" in name
 
 
 def id_before(name: str) -> str:

@@ -20,12 +20,13 @@ from warren.model.constraints import (
     Range,
 )
 from warren.model.identity_ca import DEFAULT_LIFETIME, IdentityCa
+from warren.model.identity_providers import IdentityProvider
 from warren.model.ingress_settings import IngressSettings
 from warren.model.links import DEFAULT_BORDER_PORT, DEFAULT_LINK_NETWORK
 from warren.model.nodes import NodeRole
 from warren.model.notifications import NotificationSettings
 from warren.model.provenance import Provenance
-from warren.model.records import dataclass
+from warren.model.records import dataclass, replace
 from warren.model.services import Secret
 from warren.model.stack_settings import StackSettings
 
@@ -111,6 +112,13 @@ class ClusterSpec:
     """
     stacks: Mapping[Annotated[str, STACK], StackSettings] = field(default_factory=dict)
     """The stacks that credentials can be limited to, with their grants and quotas."""
+    identity_providers: tuple[IdentityProvider, ...] = ()
+    """The OpenID Connect providers with which people and pipelines sign in."""
+
+    @property
+    def for_nodes(self) -> "ClusterSpec":
+        """The settings without those that only the managers' API reads."""
+        return replace(self, stacks={}, identity_providers=())
 
     @property
     def effective_link_network(self) -> str:

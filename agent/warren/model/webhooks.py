@@ -6,6 +6,7 @@ A webhook belongs to an admission policy. The request and response formats are i
 
 import re
 from collections.abc import Mapping
+from dataclasses import field
 from datetime import timedelta
 from enum import Enum
 from typing import Annotated, Any
@@ -98,6 +99,8 @@ class WebhookResponse:
 
     body: bytes = b""
     problem: str = ""
+    status: int = field(default=0, compare=False)
+    """The status, if that is the problem."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,6 +6,7 @@ per role. A user's subject also has the credential ID as its serial number. This
 nothing.
 """
 
+import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -187,6 +188,12 @@ def key_id(certificate: str) -> str:
     """
     extensions = _load(certificate).extensions
     return extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value.digest.hex()
+
+
+def requested_key_digest(request: str) -> str:
+    """Returns the hexadecimal SHA-256 of the SubjectPublicKeyInfo in a signing request."""
+    form = serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
+    return hashlib.sha256(_requested_key(request).public_bytes(*form)).hexdigest()
 
 
 def cluster_id_from_der(data: bytes) -> str:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from operator import attrgetter
 from typing import Any
 
+from warren.model.accesses import Access
 from warren.model.audit import AuditLine, digest, time_text
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import changed_fields, replace
@@ -45,6 +46,7 @@ _ACTIONS: Mapping[type, tuple[str, str, str]] = {
     c.AddJoinToken: ("created", "join-token", "token.id"),
     c.RemoveJoinToken: ("removed", "join-token", "token_id"),
     c.PutAccess: ("issued", "access", "access.id"),
+    c.AddLogin: ("issued", "access", "access.id"),
     c.RemoveAccess: ("revoked", "access", "access_id"),
     c.StartRun: ("started", "job", "service"),
     c.EndRun: ("ended", "job", "service"),
@@ -134,7 +136,15 @@ def _change(
     name = attrgetter(place)(command)
     if kind == "node":
         name = _node_name(before, name)
-    return {"object": f"{kind} {name}", "did": action}
+    origin = _origin(command.access) if isinstance(command, c.PutAccess | c.AddLogin) else {}
+    return {"object": f"{kind} {name}", "did": action, **origin}
+
+
+def _origin(access: Access) -> dict[str, str]:
+    """Links a credential to its sign-in, or to that of the operator who issued it."""
+    if access.login is not None:
+        return {"issuer": access.login.issuer, "sub": access.login.sub}
+    return {"issued_with": access.issued_with} if access.issued_with else {}
 
 
 def _declared_object_change(
@@ -153,6 +163,8 @@ def _declared_object_change(
         change["fields"] = _changed_fields(old, new)
     if isinstance(new, Service):
         change["image"] = new.spec.image
+    if isinstance(command, c.PutClusterSpec) and (gone := before.accesses.keys() - after.accesses):
+        change["revoked"] = len(gone)
     return change
 
 

@@ -11,6 +11,7 @@ from warren.model.certificates import Certificate
 from warren.model.clusters import Cluster, JoinToken
 from warren.model.custom_resources import CustomResource, CustomResourceDefinition
 from warren.model.errors import NotFound
+from warren.model.identity_providers import UsedToken
 from warren.model.image_tags import ImageTag
 from warren.model.imports import Import
 from warren.model.leases import Lease
@@ -68,6 +69,8 @@ class ClusterState(Cached):
     """The digests of the stacks' tags, by `image_tags.key`."""
     accesses: Mapping[str, Access] = field(default_factory=dict)
     """The user credentials by ID."""
+    used_tokens: Mapping[str, UsedToken] = field(default_factory=dict)
+    """The tokens of identity providers that have been exchanged and have not expired, by digest."""
     leases: Mapping[str, Lease] = field(default_factory=dict)
     """The leases by name."""
     routes: Mapping[str, StoredRoute] = field(default_factory=dict)

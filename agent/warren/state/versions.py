@@ -36,6 +36,7 @@ from warren.model.custom_resources import (
     CustomResourceDefinitionSpec,
     CustomResourceSpec,
 )
+from warren.model.identity_providers import UsedToken
 from warren.model.image_tags import ImageTag
 from warren.model.imports import Import, ImportSpec
 from warren.model.jobs import Calendar, JobPolicy
@@ -117,6 +118,7 @@ SINCE: dict[type, int] = {
     Nomination: 7,
     ReceiverStatus: 7,
     ImageTag: 7,
+    UsedToken: 7,
 }
 """The version of each command and model type that was added after version 1."""
 _ROUTE_FIELDS_V6 = (
@@ -283,6 +285,9 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (Rollout, "lost_proxy"): 7,
     **{(Cluster, name): 7 for name in ("former_peers", "restored_at", "backups")},
     (ClusterSpec, "state_backup"): 7,
+    (ClusterSpec, "identity_providers"): 7,
+    (Access, "login"): 7,
+    (Access, "issued_with"): 7,
     (ServiceSpec, "slot_backup"): 7,
     (SecretSpec, "backup_target"): 7,
     (VolumeSpec, "backup"): 7,

@@ -11,7 +11,7 @@ from tests.harness.cluster import Cluster
 from tests.harness.commands import changed_hosts
 
 DNS_UNIT = "/etc/systemd/system/warren-dns.service"
-LIBRARIES = "/opt/warren/venv/bin/python -c 'import cel_expr_python, jsonschema_rs'"
+LIBRARIES = "/opt/warren/venv/bin/python -c 'import cel_expr_python, jsonschema_rs, jwt'"
 
 
 @pytest.fixture(scope="module")

@@ -48,6 +48,7 @@ def test_the_agent_lists_the_libraries_of_managers():
     assert bundle_wheels.manager_packages(ROOT / "agent") == [
         "cel-expr-python",
         "jsonschema-rs",
+        "pyjwt",
         "apprise",
         "markdown",
         "oauthlib",

@@ -105,7 +105,7 @@ class Estimator:
     """Estimates the cost of one expression."""
 
     def __init__(self, tree: Node, variables: Iterable[str]) -> None:
-        self._tree, self._variables = tree, tuple(variables)
+        self.tree, self._variables = tree, tuple(variables)
         # Which quantities an estimate reads does not depend on their values.
         read: defaultdict[_Quantity, int] = defaultdict(int)
         self._estimate(read)
@@ -119,11 +119,11 @@ class Estimator:
         if self._cached(tuple(map(measurements.__getitem__, self._quantities))) <= COST_MAX:
             return True
         names = {name: measurements.bound(name) for name in self._variables}
-        return _Walk(_VISITS_MAX).cost(self._tree, names, 1)[0] <= COST_MAX
+        return _Walk(_VISITS_MAX).cost(self.tree, names, 1)[0] <= COST_MAX
 
     def _estimate(self, quantities: Mapping[_Quantity, int]) -> int:
         names = {name: _Input((name,), quantities) for name in self._variables}
-        return _Walk(sys.maxsize).cost(self._tree, names, 1)[0]
+        return _Walk(sys.maxsize).cost(self.tree, names, 1)[0]
 
 
 class _Size(ABC):

@@ -23,6 +23,9 @@ from warren.model import units
 from warren.model.admission import BUILT_IN_KINDS, Spec
 from warren.model.sidecars import Sidecar
 
+LOGIN_RULE = "sign-in rule"
+"""Takes the place of the kind for an expression whose only variable is `claims`."""
+
 _TOO_MANY_ITERATIONS = f"its loops exceed {costs.ITERATIONS_MAX:,} iterations"
 _JINJA_WORDS = {"and": "&&", "or": "||", "not": "!", "True": "true", "False": "false"}
 _STRING = re.compile(r"""'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*\"""")
@@ -124,6 +127,17 @@ class Inputs:
     def _before(self) -> documents.Document:
         before = self._subject.before if self._subject is not None else None
         return documents.of_spec(self._view(before)) if before is not None else {}
+
+
+class ClaimInputs(Inputs):
+    """The variable of a sign-in rule."""
+
+    def __init__(self, claims: Mapping[str, Any]) -> None:
+        super().__init__(LOGIN_RULE, None)
+        self.claims = dict(claims)
+
+    def _plain(self, _name: str) -> Any:
+        return self.claims
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -275,6 +289,8 @@ def _environment(kind: str) -> cel.Env:
 def _variables(kind: str) -> Mapping[str, cel.Type]:
     types = cel.Type
     whole = types.Map(types.STRING, types.DYN)
+    if kind == LOGIN_RULE:
+        return {"claims": whole}
     if kind in BUILT_IN_KINDS:
         whole = types(documents.type_name(BUILT_IN_KINDS[kind]))
     own = kind.replace("-", "_")

@@ -126,9 +126,9 @@ class Assignments:
 
     @property
     def spec(self) -> ClusterSpec:
-        """Returns the cluster's settings."""
+        """Returns the cluster's settings that concern nodes."""
         assert self.state.cluster is not None, "a node exists only in an initialized cluster"
-        return self.state.cluster.spec
+        return self.state.cluster.spec.for_nodes
 
 
 def build(state: ClusterState) -> Assignments:

@@ -22,6 +22,7 @@ from warren.state.cluster import ClusterState
 from warren.state.commands import (
     Command,
     ForgetService,
+    ForgetUsedToken,
     RemoveAccess,
     RemoveJoinToken,
     RemoveTask,
@@ -130,12 +131,18 @@ def _is_expired(task: Task, now: datetime) -> bool:
 
 def _expired_credentials(state: ClusterState, now: datetime) -> Decision:
     """Deletes expired credentials. They grant no access, with or without a record."""
-    expired, wake_ups = [], []
+    expired: list[Command] = []
+    wake_ups = []
     for access in sorted(state.accesses.values(), key=lambda access: access.id):
         if access.kept_until <= now:
             expired.append(RemoveAccess(access_id=access.id))
         else:
             wake_ups.append(access.kept_until)
+    for digest, token in sorted(state.used_tokens.items()):
+        if token.kept_until <= now:
+            expired.append(ForgetUsedToken(digest=digest))
+        else:
+            wake_ups.append(token.kept_until)
     return Decision(commands=tuple(expired), wake_at=earliest(wake_ups))
 
 

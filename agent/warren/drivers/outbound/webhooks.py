@@ -14,7 +14,7 @@ import os
 import socket
 import ssl
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from datetime import timedelta
@@ -47,6 +47,10 @@ class _NoResponseError(_ExchangeError):
     """Raised if the server closed the connection before it sent anything."""
 
 
+class _StatusError(Exception):
+    """Raised with the status of a response, if that is not 200."""
+
+
 class _Connection(NamedTuple):
     reader: asyncio.StreamReader
     writer: asyncio.StreamWriter
@@ -71,13 +75,26 @@ class HttpWebhookSender:
         self._idle: dict[WebhookTarget, tuple[_Connection, asyncio.TimerHandle]] = {}
 
     async def post(self, target: WebhookTarget, body: bytes, timeout: timedelta) -> WebhookResponse:
+        headers = {"user-agent": "warren-admission", "content-type": "application/json"}
+        return await self.send("POST", target, headers, body, timeout)
+
+    async def send(
+        self,
+        method: str,
+        target: WebhookTarget,
+        headers: Mapping[str, str],
+        body: bytes,
+        timeout: timedelta,
+    ) -> WebhookResponse:
+        """Works like `post`, for any request whose response is JSON."""
+        head = _head(method, target, headers, len(body))
         seconds, resolved = timeout.total_seconds(), True
         try:
             async with asyncio.timeout(seconds):
                 if (idle := self._take_idle(target)) is not None:
                     # A server may close an idle connection at any time, which is not a failure.
                     with suppress(_NoResponseError):
-                        return await self._exchange(idle, target, body)
+                        return await self._exchange(idle, target, head, body)
                 resolved = False
                 addresses, resolved = await self._addresses(target.host), True
                 context = await self._context(target)
@@ -86,9 +103,12 @@ class HttpWebhookSender:
                     ssl=context,
                     server_hostname=target.server_name or None,
                 )
-                return await self._exchange(_Connection(*stream), target, body)
+                return await self._exchange(_Connection(*stream), target, head, body)
         except TimeoutError:
             problem = timed_out(timeout, resolved=resolved)
+        except _StatusError as error:
+            (status,) = error.args
+            return WebhookResponse(problem=f"{target.address}: {bad_status(status)}", status=status)
         except _ExchangeError as error:
             problem = str(error)
         except h11.RemoteProtocolError:
@@ -102,12 +122,12 @@ class HttpWebhookSender:
             self._close_idle(target)
 
     async def _exchange(
-        self, connection: _Connection, target: WebhookTarget, body: bytes
+        self, connection: _Connection, target: WebhookTarget, head: h11.Request, body: bytes
     ) -> WebhookResponse:
         """Sends the request and reads the response. Then closes the connection, or keeps it."""
         http = h11.Connection(our_role=h11.CLIENT)
         try:
-            events = (_head(target, len(body)), h11.Data(data=body), h11.EndOfMessage())
+            events = (head, h11.Data(data=body), h11.EndOfMessage())
             connection.writer.write(b"".join(http.send(event) or b"" for event in events))
             response = WebhookResponse(body=await _read_body(connection.reader, http))
         except BaseException:
@@ -207,17 +227,16 @@ async def _connect_to(address: str, port: int) -> socket.socket:
     return connection
 
 
-def _head(target: WebhookTarget, length: int) -> h11.Request:
+def _head(method: str, target: WebhookTarget, own: Mapping[str, str], length: int) -> h11.Request:
     is_service = target.server_name not in ("", target.host)
     host = f"{target.server_name}:{target.port}" if is_service else target.address
     headers = {
         "host": host.removesuffix(":443") if target.server_name else host,
-        "user-agent": "warren-admission",
-        "content-type": "application/json",
+        **own,
         "accept": "application/json",
-        "content-length": str(length),
+        **({"content-length": str(length)} if method == "POST" else {}),
     }
-    return h11.Request(method="POST", target=target.path, headers=list(headers.items()))
+    return h11.Request(method=method, target=target.path, headers=list(headers.items()))
 
 
 async def _read_body(reader: asyncio.StreamReader, http: h11.Connection) -> bytes:
@@ -233,7 +252,7 @@ async def _read_body(reader: asyncio.StreamReader, http: h11.Connection) -> byte
             received += len(data)
             http.receive_data(data)
         elif isinstance(event, h11.Response) and event.status_code != 200:
-            raise _ExchangeError(bad_status(event.status_code))
+            raise _StatusError(event.status_code)
         elif isinstance(event, h11.Data):
             body += event.data
         elif isinstance(event, h11.EndOfMessage):

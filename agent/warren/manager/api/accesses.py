@@ -27,13 +27,15 @@ from warren.model.accesses import (
     check_validity,
     controlled_kinds,
     id_before,
+    is_login_name,
     limited_stacks,
 )
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
+from warren.model.identity_providers import UsedToken
 from warren.pki import certificates
 from warren.pki.certificates import OPERATOR_LIFETIME
 from warren.state.cluster import ClusterState
-from warren.state.commands import Batch, Command, PutAccess, RemoveAccess
+from warren.state.commands import AddLogin, Batch, Command, PutAccess, RemoveAccess
 
 logger = logging.getLogger(__name__)
 
@@ -73,6 +75,24 @@ class AccessesApi:
             AccessToken(access=stored, text=token.text())
         )
         return response
+
+    async def issue_login(
+        self, request: warren_pb2.IssueLoginRequest, caller: ApiCaller
+    ) -> warren_pb2.IssueOperatorCertificateResponse:
+        """Stores the credential of a sign-in. The calling manager has verified its token."""
+        access = convert.from_message(request.access, Access)
+        command = AddLogin(access=access, token=convert.from_message(request.token, UsedToken))
+        await writes.commit(self._context, replace(caller, name=access.name), command)
+        logger.info("%s signed in with credential %s", access.name, access.id)
+        cluster, now = cluster_of(self._context.store.state), self._context.now()
+        authority, csr = user_ca(cluster), request.csr
+        return warren_pb2.IssueOperatorCertificateResponse(
+            certificate=certificates.sign_user(authority, csr, access, now) if csr else "",
+            ca_certificate=authority.certificate,
+            endpoints=self._context.client_endpoints(),
+            cluster=cluster.spec.name,
+            access=access.id,
+        )
 
     async def renew_access(
         self, request: warren_pb2.RenewAccessRequest, caller: ApiCaller
@@ -136,6 +156,7 @@ class AccessesApi:
             role=_role(request),
             issued_at=now,
             issued_by=caller.name,
+            issued_with=caller.access if is_login_name(caller.name) else "",
             valid=valid,
             expires_at=now,
             controls=controlled_kinds(request.controls, _role(request)),
@@ -164,7 +185,8 @@ class AccessesApi:
         # Sign first, so that an invalid signing request does not leave a credential behind.
         certificate = certificates.sign_user(authority, csr, access, now)
         try:
-            if self._context.store.state.accesses.get(access.id) != access:
+            # Renewing a sign-in changes nothing, and must not bring back a revoked one.
+            if not access.login and self._context.store.state.accesses.get(access.id) != access:
                 await writes.commit(self._context, caller, PutAccess(access=access))
         except FailedPrecondition:
             if access.role is not AccessRole.OPERATOR or access.controls or access.not_after:
@@ -192,13 +214,13 @@ def revocation_commands(
     """
     if id_or_name in state.accesses:
         return (RemoveAccess(access_id=id_or_name),)
-    if USER_NAME.check(id_or_name):
+    if USER_NAME.check(id_or_name) and not is_login_name(id_or_name):
         raise NotFound(f"credential {id_or_name} not found")
     owned = [
         each for each in state.accesses.values() if each.name == id_or_name and not each.revoked
     ]
     removed = tuple(RemoveAccess(access_id=each.id) for each in owned)
-    if id_before(id_or_name) in state.accesses:
+    if id_before(id_or_name) in state.accesses or is_login_name(id_or_name):
         return removed
     before = Access(
         id=id_before(id_or_name),

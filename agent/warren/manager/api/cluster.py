@@ -14,7 +14,7 @@ from warren.core.images import views as image_views
 from warren.core.specs import merging, notification_specs, route_specs, service_mesh_specs
 from warren.core.specs.merging import SpecEdit
 from warren.core.views import object_views
-from warren.manager import receivers
+from warren.manager import admission, receivers
 from warren.manager.api import identities
 from warren.manager.api.members import QueryMember, members_of, query_unavailable
 from warren.manager.api.notifications import FindProblems, find_nothing
@@ -28,6 +28,7 @@ from warren.manager.api.writes import (
 )
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
+from warren.manager.time_slices import TimeSlicer
 from warren.model import manifest, port_spans
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition, InvalidInput
@@ -55,6 +56,7 @@ MUTABLE_FIELDS = (
     "link_network",
     "border_port",
     "protect_nodes",
+    "identity_providers",
     "state_backup",
     "stacks",
 )
@@ -158,8 +160,9 @@ class ClusterApi:
             warnings: list[str] = []
 
             async def verify() -> None:
+                warnings[:] = await _verify_identity_providers(state, after)
                 if after.notifications != state.notifications:
-                    warnings[:] = await self._verify_notifications(state, after.notifications)
+                    warnings.extend(await self._verify_notifications(state, after.notifications))
 
             return WriteIntent(
                 command=put if edit.needed else None,
@@ -193,6 +196,21 @@ class ClusterApi:
             for problem in problems
             if not problem.expected and messages.accepts(state, channel, problem)
         ]
+
+
+async def _verify_identity_providers(state: ClusterState, after: ClusterSpec) -> list[str]:
+    """Checks the providers, and returns the warnings about the credentials that are revoked."""
+    if not (after.identity_providers or cluster_of(state).spec.identity_providers):
+        return []
+    await admission.load()
+    from warren.core.logins import providers
+
+    providers.check(after)
+    slicer = TimeSlicer()
+    for provider, rule, path in providers.rules_of(after):
+        providers.check_rule(provider, rule, after.stacks, path)
+        await slicer.checkpoint()
+    return providers.revocations(state, after)
 
 
 def _check_gateway_port(state: ClusterState, after: ClusterSpec) -> None:

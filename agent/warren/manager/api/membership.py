@@ -189,7 +189,7 @@ class MembershipApi:
             ca_certificate=cluster.ca_certificate,
             cluster_id=cluster.id,
             managers=[convert.to_message(manager) for manager in managers],
-            spec=convert.to_message(cluster.spec),
+            spec=convert.to_message(cluster.spec.for_nodes),
         )
 
     async def add_member(

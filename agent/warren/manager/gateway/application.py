@@ -34,6 +34,7 @@ from warren.manager.gateway.logins import SignInCodes
 from warren.manager.gateway.problems import ProblemList
 from warren.manager.gateway.rate_limit import RateLimiter
 from warren.manager.gateway.rest import RestHandlers
+from warren.manager.gateway.single_sign_on import SingleSignOn
 from warren.manager.gateway.terminals import Terminals
 from warren.manager.rpc.router import Router
 from warren.model import units
@@ -47,6 +48,7 @@ def create_app(
     router: Router,
     feed: ChangeFeed,
     codes: SignInCodes,
+    sign_on: SingleSignOn,
     names: Callable[[], Collection[str]],
     pages: Collection[BaseRoute] = (),
 ) -> ASGIApp:
@@ -75,6 +77,10 @@ def create_app(
         Route(f"{PREFIX}/session", sessions.renewing(sessions.show), methods=["GET"]),
         Route(f"{PREFIX}/session", sessions.begin, methods=["POST"]),
         Route(f"{PREFIX}/session", sessions.end, methods=["DELETE"]),
+        Route(f"{PREFIX}/login", sign_on.list_providers, methods=["GET"]),
+        Route(f"{PREFIX}/login", sign_on.log_in, methods=["POST"]),
+        Route(f"{PREFIX}/login/redirect", sign_on.begin_in_browser, methods=["POST"]),
+        Route(f"{PREFIX}/login/session", partial(sessions.log_in, sign_on), methods=["POST"]),
         Route(f"{PREFIX}/tasks/{{task}}/terminal", terminals.open, methods=["POST"]),
         Route(
             f"{PREFIX}/terminals/{{terminal}}/input",
@@ -177,6 +183,11 @@ class _Sessions:
         except (WarrenError, HTTPException):
             self._rate_limit.count(request)
             raise
+        return self._with_cookie(self._session_body(caller, None), caller)
+
+    async def log_in(self, sign_on: SingleSignOn, request: Request) -> Response:
+        """Signs a browser in with the authorization code of an identity provider."""
+        caller = await self._authenticator.by_token(await sign_on.finish_in_browser(request))
         return self._with_cookie(self._session_body(caller, None), caller)
 
     async def _authenticate(self, request: Request) -> ApiCaller:

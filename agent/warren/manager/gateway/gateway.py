@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
     from warren.manager.gateway.feed import ChangeFeed
     from warren.manager.gateway.listener import HttpsListener
+    from warren.manager.gateway.single_sign_on import SingleSignOn
 
 logger = logging.getLogger(__name__)
 
@@ -47,6 +48,7 @@ class Gateway:
         self._codes = SignInCodes(context.now)
         self._feed: ChangeFeed | None = None
         self._listener: HttpsListener | None = None
+        self._sign_on: SingleSignOn | None = None
         self._port = 0
         self._certificate_inputs: CertificateInputs | None = None
         self._renew_at = context.now()
@@ -144,13 +146,15 @@ class Gateway:
         from warren.manager.gateway.dashboard import pages, past_events
         from warren.manager.gateway.feed import ChangeFeed
         from warren.manager.gateway.listener import HttpsListener
+        from warren.manager.gateway.single_sign_on import SingleSignOn
 
-        feed = ChangeFeed(self._context)
+        feed, self._sign_on = ChangeFeed(self._context), SingleSignOn(self._context, router)
         app = application.create_app(
             self._context,
             router,
             feed,
             self._codes,
+            self._sign_on,
             lambda: identity.names(self._context),
             pages=(*pages.routes(), past_events.route(self._context, router, events)),
         )
@@ -164,3 +168,5 @@ class Gateway:
         if listener is not None:
             await listener.close()
             self._is_open.set(False)
+        if self._sign_on is not None:
+            self._sign_on.close()

@@ -167,6 +167,11 @@ def _apply(state: ClusterState, command: c.Command) -> ClusterState:  # noqa: C9
         case c.RemoveAccess():
             existing(state.accesses, command.access_id, "access")
             return replace(state, accesses=maps.without(state.accesses, command.access_id))
+        case c.AddLogin():
+            return cluster.add_login(state, command)
+        case c.ForgetUsedToken():
+            existing(state.used_tokens, command.digest, "token")
+            return replace(state, used_tokens=maps.without(state.used_tokens, command.digest))
         case c.TakeLease():
             return leases.take(state, command)
         case c.RenewLease():

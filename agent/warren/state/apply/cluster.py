@@ -1,8 +1,10 @@
 """Applies the commands that change the cluster record: its settings and its CA."""
 
+from warren.model.identity_providers import is_withdrawn
 from warren.model.notifications import ReceiverStatus
 from warren.model.records import replace
 from warren.state import commands as c
+from warren.state import maps
 from warren.state.apply import nodes
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetReceiverStatus
@@ -28,7 +30,28 @@ def put_spec(state: ClusterState, command: c.PutClusterSpec) -> ClusterState:
         # The API checks this too, but a node may have joined since.
         if network not in command.spec.extra_task_networks and state.nodes_in(network):
             raise Rejection("Conflict", f"a node has a subnet in task network {network}")
+    # This happens here, so that a sign-in that is committed just before cannot escape it.
+    providers = command.spec.identity_providers
+    kept = {key: each for key, each in state.accesses.items() if not is_withdrawn(each, providers)}
+    if len(kept) < len(state.accesses):
+        state = replace(state, accesses=kept)
     return replace(state, cluster=replace(cluster, spec=command.spec, version=state.index))
+
+
+def add_login(state: ClusterState, command: c.AddLogin) -> ClusterState:
+    assert state.cluster is not None, "`_apply` checks that the cluster exists"
+    access, token = command.access, command.token
+    if token.digest in state.used_tokens:
+        raise Rejection("AlreadyExists", "the token has already been used")
+    if is_withdrawn(access, state.cluster.spec.identity_providers):
+        raise Rejection("Conflict", "the identity provider's settings have changed; try again")
+    if access.id in state.accesses:
+        raise Rejection("Conflict", "the credential's random ID is taken; try again")
+    return replace(
+        state,
+        accesses=maps.put(state.accesses, access.id, access),
+        used_tokens=maps.put(state.used_tokens, token.digest, token),
+    )
 
 
 def set_ca(state: ClusterState, command: c.SetCa) -> ClusterState:

@@ -23,8 +23,10 @@ from warren.state.commands.catalogs import SetPeeringProblem as SetPeeringProble
 from warren.state.commands.certificates import ForgetCertificate as ForgetCertificate
 from warren.state.commands.certificates import PutCertificate as PutCertificate
 from warren.state.commands.cluster import AddJoinToken as AddJoinToken
+from warren.state.commands.cluster import AddLogin as AddLogin
 from warren.state.commands.cluster import BeginStoreMove as BeginStoreMove
 from warren.state.commands.cluster import CreateCluster as CreateCluster
+from warren.state.commands.cluster import ForgetUsedToken as ForgetUsedToken
 from warren.state.commands.cluster import PutAccess as PutAccess
 from warren.state.commands.cluster import PutClusterSpec as PutClusterSpec
 from warren.state.commands.cluster import RemoveAccess as RemoveAccess
@@ -246,6 +248,8 @@ Command = (
     | SetImagePruning
     | PutAccess
     | RemoveAccess
+    | AddLogin
+    | ForgetUsedToken
     | SetCa
     | SetIdentityCa
     | BeginStoreMove

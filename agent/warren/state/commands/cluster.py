@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from warren.model.accesses import Access
 from warren.model.clusters import CaRotation, Cluster, ClusterSpec, JoinToken
 from warren.model.identity_ca import IdentityCa
+from warren.model.identity_providers import UsedToken
 from warren.model.nodes import (
     Node,
 )
@@ -23,7 +24,10 @@ class CreateCluster:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PutClusterSpec:
-    """Changes the cluster's settings. Proposed by the API."""
+    """Changes the cluster's settings. Proposed by the API.
+
+    It also revokes the credentials of identity providers and rules that are no longer in them.
+    """
 
     spec: ClusterSpec
     expected_version: int
@@ -57,6 +61,23 @@ class RemoveAccess:
     """Revokes a credential. Proposed by the API, or by the reaper when it has expired."""
 
     access_id: str
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AddLogin:
+    """Stores the credential of a sign-in, and uses its token up. Proposed by the API."""
+
+    access: Access
+    token: UsedToken
+
+
+@since(7)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ForgetUsedToken:
+    """Deletes the record of a token that has expired. Proposed by the reaper."""
+
+    digest: str
 
 
 @since(5)

@@ -1,0 +1,1 @@
+"""Decides who may sign in with an identity provider, and with which permissions."""
