@@ -10,6 +10,8 @@ from warren.model import manifest
 
 B = TypeVar("B")
 
+CALLBACK_PATH = "/login/callback"
+"""The dashboard's page to which a provider sends the browser back."""
 PUBLIC_SETTINGS = ("name", "issuer", "client_id", "audience", "scopes", "ca_certificate")
 """The settings of a provider that anybody may read."""
 _LIMIT = bodies.BodyLimit(bytes_max=40 * 2**10, seconds=10.0)

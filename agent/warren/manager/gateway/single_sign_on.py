@@ -37,7 +37,6 @@ if TYPE_CHECKING:
     from warren.core.logins.rules import Claims, Verdict
     from warren.drivers.outbound.oidc import OidcClient
 
-CALLBACK_PATH = "/login/callback"
 _ISSUE_LOGIN = methods.BY_NAME["Managers", "IssueLogin"]
 _LEADER_SECONDS = 10
 _USED = "the token has already been used; get a new one from the provider"
@@ -231,7 +230,7 @@ class SingleSignOn:
 
 def _client_parameters(provider: IdentityProvider, request: Request) -> dict[str, str]:
     """Returns the client's ID and redirect URI. The guard has checked the `Host` header."""
-    callback = f"https://{request.headers['host']}{CALLBACK_PATH}"
+    callback = f"https://{request.headers['host']}{login_requests.CALLBACK_PATH}"
     return {"client_id": provider.client_id, "redirect_uri": callback}
 
 

@@ -18,6 +18,7 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from warren.manager.gateway.dashboard.views import GROUPS, VIEWS
+from warren.manager.gateway.login_requests import CALLBACK_PATH
 
 FILES = Path(__file__).parent / "files"
 PAGE = "index.html"
@@ -45,6 +46,7 @@ def routes() -> tuple[BaseRoute, ...]:
     """Returns the routes of all views and their assets."""
     return (
         *(Route(view.pattern, partial(_page, view.module), methods=["GET"]) for view in VIEWS),
+        Route(CALLBACK_PATH, partial(_page, ENTRY_MODULE), methods=["GET"]),
         Route("/assets/{digest}/{name}", _asset, methods=["GET"]),
     )
 

@@ -2,6 +2,7 @@
 import {html, render, useLayoutEffect, useRef, useState} from "./preact.js";
 import {onSignedOut, read, write} from "./live.js";
 import {Title} from "./parts.js";
+import {ProviderButtons, finishSignIn} from "./single-sign-on.js";
 import {Shell, focusSearch, followLink, loadCurrentView} from "./shell.js";
 
 function SignIn({reason, onSignedIn}) {
@@ -18,6 +19,7 @@ function SignIn({reason, onSignedIn}) {
   return html`<main class="sign-in">
     <${Title} of="Sign in" />
     ${message && html`<p class="note" role="alert">${message}</p>`}
+    <${ProviderButtons} onError=${setMessage} />
     <p>On a host that has access to the cluster, run <code>warren ui</code> to open this page and sign in.</p>
     <p>Or paste a token. <code>warren token create --role viewer</code> creates a read-only one.</p>
     <form onSubmit=${signIn}>
@@ -35,8 +37,9 @@ function App() {
     setReason(message || "You are signed out.");
   };
   useLayoutEffect(() => {  // An ordinary effect would delay the first request by a frame.
-    const hasCode = location.hash.startsWith("#code=");
-    Promise.all([startSession(), loadCurrentView()]).then(([session]) => set(session),
+    const fromProvider = finishSignIn();
+    const hasCode = fromProvider || location.hash.startsWith("#code=");
+    Promise.all([fromProvider || startSession(), loadCurrentView()]).then(([session]) => set(session),
       error => setReason(error.status === 401 && !hasCode ? "" : `${error.message}.`));
     return onSignedOut(signedOut);
   }, []);

@@ -1,0 +1,1 @@
+"""Tests single sign-on with real identity providers."""
