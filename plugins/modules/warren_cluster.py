@@ -209,6 +209,18 @@ options:
       delay:
         description: Time for which a problem must last before it is sent. Defaults to V(30s).
         type: str
+  identity_providers:
+    description:
+      - OpenID Connect providers with which people and pipelines sign in. Replaces the current list.
+      - Each has C(name), C(issuer), C(client_id) or C(audience), and C(rules), and optionally
+        C(scopes), C(user_claim), C(valid) and C(ca_certificate). A rule has C(when), C(role) and
+        optionally C(stacks). See C(docs/security/single-sign-on.md).
+      - Removing or changing a provider's issuer or a rule revokes the credentials that it granted.
+        The module reports their number as a warning, also in check mode.
+      - Requires O(gateway_port), and cannot be set when the cluster is created.
+    type: list
+    elements: dict
+    version_added: 0.4.0
   acme:
     description:
       - ACME server that issues the certificates for routes. Replaces all current ACME settings.
@@ -475,6 +487,7 @@ SETTINGS = (
     "trusted_proxies",
     "ingress",
     "notifications",
+    "identity_providers",
     "mesh_mtu",
     "heartbeat_interval",
     "node_down_after",
@@ -554,6 +567,7 @@ def main() -> None:
                     "delay": {"type": "str"},
                 },
             },
+            "identity_providers": {"type": "list", "elements": "dict"},
             "mesh_mtu": {"type": "int"},
             "heartbeat_interval": {"type": "str"},
             "node_down_after": {"type": "str"},
@@ -595,6 +609,9 @@ def _create(module: WarrenModule) -> dict[str, Any]:
     settings, given = parse_cluster(_settings(module.params))
     if module.params["notifications"]:
         raise InvalidInput("needs secrets, so set it once the cluster runs", path="notifications")
+    if module.params["identity_providers"]:
+        message = "is checked by the managers, so set it once the cluster runs"
+        raise InvalidInput(message, path="identity_providers")
     if hasattr(settings, "protect_nodes") and "protect_nodes" not in given:
         settings = replace(settings, protect_nodes=True)
     node, _fields = parse_node(

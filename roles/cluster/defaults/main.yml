@@ -44,6 +44,9 @@ warren_state_backup: {}
 # warren_notification_urls: {ops-chat: "{{ vault_chat_url }}", uptime: "{{ vault_uptime_url }}"}
 # The port of the REST API and the dashboard on managers, such as 7442. 0 disables both.
 warren_gateway_port: 0
+# The OpenID Connect providers with which people and pipelines sign in. They need the gateway. If unset, the
+# cluster is left unchanged, and [] removes them. See docs/security/single-sign-on.md.
+# warren_identity_providers: []
 # The networks of proxies in front of the ingress nodes. Their X-Forwarded headers are trusted.
 warren_trusted_proxies: []
 # Ingress settings for all routes, such as {access_log: true}. See docs/networking/ingress.md.

@@ -39,6 +39,19 @@ CHANGED = {
     "warren_cluster_protect_nodes": True,
     "warren_cluster_mesh_mtu": 1380,
     "warren_gateway_port": 7542,
+    "warren_identity_providers": [
+        {
+            "name": "staff",
+            "issuer": f"https://{SUBNET[1]}:5444",
+            "client_id": "warren",
+            "audience": "playbooks",
+            "scopes": ["groups"],
+            "user_claim": "email",
+            "valid": "2h",
+            "ca_certificate": "",
+            "rules": [{"when": "'shop' in claims.groups", "role": "viewer", "stacks": []}],
+        }
+    ],
     "warren_trusted_proxies": [f"{SUBNET[0]}/30"],
     "warren_ingress_settings": {
         "proxy_protocol_from": ["192.0.2.0/28"],
@@ -64,7 +77,7 @@ def as_variables(settings: dict[str, Any]) -> dict[str, Any]:
     """Names the settings of a cluster as the inventory does."""
     acme = dict(settings["acme"])
     zones = acme.pop("dns_zones")
-    without_prefix = ("gateway_port", "notifications", "trusted_proxies")
+    without_prefix = ("gateway_port", "identity_providers", "notifications", "trusted_proxies")
     return {
         f"warren_{name}" if name in without_prefix else f"warren_cluster_{name}": value
         for name, value in settings.items()
