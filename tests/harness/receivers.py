@@ -59,7 +59,8 @@ def authority() -> bytes:
     return _ca().certificate
 
 
-def _server_context(host: str) -> ssl.SSLContext:
+def server_context(host: str) -> ssl.SSLContext:
+    """Returns the TLS context of a server at this address, with a certificate from that CA."""
     extensions = f"-addext subjectAltName=IP:{host} -addext basicConstraints=CA:FALSE"
     pair = certificate_files.a_pair(host, "P-256", _ca(), extensions)
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
@@ -102,7 +103,7 @@ def http_receiver(
 
     with ThreadingHTTPServer((host, port), Handler) as server:
         if tls:
-            server.socket = _server_context(host).wrap_socket(server.socket, server_side=True)
+            server.socket = server_context(host).wrap_socket(server.socket, server_side=True)
         receiver.address = f"{host}:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         try:
@@ -135,7 +136,7 @@ def mail_receiver(host: str = "127.0.0.1", port: int = 0) -> Iterator[Receiver]:
         port=port,
         server_hostname="localhost",
         ready_timeout=30,
-        tls_context=_server_context(host),
+        tls_context=server_context(host),
         require_starttls=True,
         authenticator=authenticate,
         auth_required=True,

@@ -249,6 +249,6 @@ def _lost_accesses(backup: ClusterState) -> tuple[Access, ...]:
     by_name = {
         each.name: each
         for each in backup.accesses.values()
-        if not each.revoked and (each.not_after is None or now < each.not_after)
+        if not (each.revoked or each.login) and (each.not_after is None or now < each.not_after)
     }
     return tuple(each for _, each in sorted(by_name.items()))

@@ -165,7 +165,7 @@ def _import() -> None:
                 Path(file.locate()).read_bytes()
         importlib.import_module("warren.core.admission.rules")
     except ImportError as error:
-        message = f"admission policies need cel-expr-python, which the leader cannot load: {error}"
+        message = f"expressions need cel-expr-python, which this manager cannot load: {error}"
         raise FailedPrecondition(message) from error
 
 

@@ -3,7 +3,7 @@
 from typing import Any
 
 from warren.model import units
-from warren.model.accesses import Access
+from warren.model.accesses import Access, ProviderLogin
 from warren.model.views import (
     AutolockView,
     JoinTokenView,
@@ -46,7 +46,13 @@ def access(found: Access) -> dict[str, Any]:
         "kind": "token" if found.token_hash else "certificate",
         **({"controls": list(found.controls)} if found.controls else {}),
         **({"not_after": units.format_time(found.not_after)} if found.not_after else {}),
+        **({"login": _login(found.login)} if found.login else {}),
+        **({"issued_with": found.issued_with} if found.issued_with else {}),
     }
+
+
+def _login(login: ProviderLogin) -> dict[str, str]:
+    return {"provider": login.provider, "issuer": login.issuer, "sub": login.sub}
 
 
 def join_token(view: JoinTokenView) -> dict[str, Any]:

@@ -164,7 +164,7 @@ def _declared_object_change(
     if isinstance(new, Service):
         change["image"] = new.spec.image
     if isinstance(command, c.PutClusterSpec) and (gone := before.accesses.keys() - after.accesses):
-        change["revoked"] = len(gone)
+        change["revoked_credentials"] = len(gone)
     return change
 
 

@@ -11,6 +11,8 @@ from warren.cli.common import Options, Subparsers
 from warren.cli.output import terminal
 from warren.model.errors import InvalidInput
 
+_DETAILS = ("issuer", "sub", "issued_with", "revoked_credentials")
+
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     """Registers the `audit` command."""
@@ -65,7 +67,8 @@ def format_entry(line: Mapping[str, Any]) -> str:
 def _format_change(change: Mapping[str, Any]) -> str:
     fields = change.get("fields", ())
     image = f"; image {change['image']}" if "image" in fields else ""
-    names = f" ({', '.join(fields)}{image})" if fields else ""
+    more = [f"{key.replace('_', ' ')} {change[key]}" for key in _DETAILS if key in change]
+    names = f" ({', '.join((*fields, *more))}{image})" if fields or more else ""
     return f"{change['object']} {change['did']}{names}"
 
 

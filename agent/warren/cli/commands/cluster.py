@@ -337,6 +337,7 @@ def _summary_rows(view: ClusterView, storage: StoreView) -> list[tuple[str, str]
         ("Nodes", f"{view.nodes_ready} of {view.nodes} ready"),
         *([("Silent nodes", view.silence or str(view.nodes_silent))] if view.nodes_silent else []),
         ("Autolock", _autolock_status(view)),
+        *(("Sign-in", f"{each.name} ({each.issuer})") for each in view.spec.identity_providers),
         *_backup_rows(view),
         ("Services", f"{view.services} with {view.tasks_running} running tasks"),
         *_network_rows(view),

@@ -56,14 +56,15 @@ def decide(provider: IdentityProvider, token: Claims, user_info: Claims) -> Verd
     return Verdict(name=name, rule=matched, outcomes=tuple(outcomes), denial=denial)
 
 
-def needs_user_info(provider: IdentityProvider, token: Claims) -> bool:
-    """Returns whether a claim that the token lacks could change the verdict."""
-    needed, matched = {provider.user_claim or "sub"}, decide(provider, token, {}).rule
+def missing_claims(provider: IdentityProvider, token: Claims) -> list[str]:
+    """Returns the claims that the token lacks, and that could change the verdict."""
+    needed, matched = [provider.user_claim or "sub"], decide(provider, token, {}).rule
     for rule in provider.rules:
-        needed.update(_claims_read(rule))
+        needed += _claims_read(rule)
         if rule is matched:
             break
-    return not needed <= _usable(token).keys()
+    usable = _usable(token)
+    return [name for name in dict.fromkeys(needed) if name not in usable]
 
 
 def user_name(provider: str, user: str) -> str:

@@ -35,6 +35,7 @@ _LEEWAY_SECONDS = 60
 _AGE_SECONDS_MAX = 24 * 3600
 """Bounds the time for which a used token has to be remembered."""
 _CLOCK_SKEW_SECONDS = 5 * 60
+_SUB_LENGTH_MAX = 255
 
 Json = Mapping[str, Any]
 
@@ -81,8 +82,10 @@ class OidcClient:
         is_for_people = provider.client_id in audiences_of(claims)
         if is_for_people and claims.get("azp", provider.client_id) != provider.client_id:
             raise Unauthenticated("the token was issued to another client (azp)")
-        if float(claims["iat"]) < time.time() - _AGE_SECONDS_MAX:
+        if int(claims["iat"]) < time.time() - _AGE_SECONDS_MAX:
             raise Unauthenticated("the token was issued more than a day ago (iat)")
+        if not 1 <= len(claims["sub"]) <= _SUB_LENGTH_MAX:
+            raise Unauthenticated(f"the token's sub must have 1 to {_SUB_LENGTH_MAX} characters")
         return claims
 
     async def user_info(self, provider: IdentityProvider, access_token: str, subject: str) -> Json:
@@ -94,7 +97,7 @@ class OidcClient:
         url = await self.endpoint(provider, "userinfo_endpoint")
         claims = await self._request(provider, url, {"authorization": f"Bearer {access_token}"})
         if claims.get("sub") != subject:
-            raise Unauthenticated("the access token belongs to another user than the ID token")
+            raise Unauthenticated("the access token belongs to another user")
         return claims
 
     async def redeem(self, provider: IdentityProvider, form: Mapping[str, str]) -> tuple[str, str]:

@@ -62,6 +62,8 @@ class AccessesApi:
         self, request: warren_pb2.CreateTokenRequest, caller: ApiCaller
     ) -> warren_pb2.AccessToken:
         """Creates an API token. A retry returns the same token, although its text is not stored."""
+        if not request.name and is_login_name(caller.name):
+            raise InvalidInput("is required for a user of an identity provider", path="name")
         access = await self._requested(request, caller, request.name or caller.name, TOKEN_LIFETIME)
         key = cluster_of(await self._context.store.barrier()).ca_key
         token = access_tokens.new(key=key, call=caller.key() or self._context.new_call())

@@ -34,7 +34,11 @@ QUERY_SCHEMA = [
     {"name": name, "in": "query", "schema": schema, "description": text}
     for name, (schema, text) in _PARAMETERS.items()
 ]
-_CHANGE = {"object": _TEXT, "did": _TEXT, "fields": _TEXTS, "image": _TEXT}
+_CHANGE = {
+    **dict.fromkeys(("object", "did", "image", "issuer", "sub", "issued_with"), _TEXT),
+    "fields": _TEXTS,
+    "revoked_credentials": _NUMBER,
+}
 _ENTRY = {
     **dict.fromkeys(("number", "index"), _NUMBER),
     **dict.fromkeys(("time", "by", "origin", "owner", "previous"), _TEXT),

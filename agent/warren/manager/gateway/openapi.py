@@ -20,6 +20,7 @@ from warren.manager.gateway import (
     conditions,
     field_types,
     lists,
+    login_requests,
     manifests,
     problems,
     schema_inference,
@@ -107,6 +108,7 @@ def document() -> Schema:
     paths.update(_extra_paths())
     paths.update({read.path: {"get": _read_operation(read)} for read in workloads.READS})
     paths.update(terminal_requests.openapi_paths())
+    paths.update(_login_paths(schemas))
     return {
         "openapi": "3.1.0",
         "info": {"title": "Warren", "version": warren.__version__},
@@ -396,6 +398,17 @@ def _read_operation(read: workloads.Read) -> Schema:
         ],
         "responses": _responses(_page(answer) if read.is_list else answer),
     }
+
+
+def _login_paths(schemas: dict[str, Schema]) -> dict[str, Schema]:
+    paths: dict[str, Schema] = {}
+    for verb, path, name, summary, body, answer in login_requests.OPERATIONS:
+        operation = {"operationId": name, "summary": summary, "security": []}
+        paths.setdefault(path, {})[verb] = {**operation, "responses": _responses(answer)}
+        if body is not None:
+            content = {"application/json": {"schema": _type_schema(body, schemas)}}
+            paths[path][verb]["requestBody"] = {"required": True, "content": content}
+    return paths
 
 
 def _extra_paths() -> dict[str, Schema]:

@@ -186,8 +186,13 @@ class SingleSignOn:
         from warren.core.logins import rules
 
         user_info: Claims = {}
-        if access_token and rules.needs_user_info(provider, claims):
-            user_info = await (await self._oidc()).user_info(provider, access_token, claims["sub"])
+        if access_token and (missing := rules.missing_claims(provider, claims)):
+            client = await self._oidc()
+            try:
+                user_info = await client.user_info(provider, access_token, claims["sub"])
+            except Unauthenticated as error:
+                message = f"{error}; it is needed for the claim {' and '.join(missing)}"
+                raise Unauthenticated(message) from error
         return user_info, rules.decide(provider, claims, user_info)
 
     async def _ask_leader(

@@ -69,13 +69,16 @@ REFUSED: dict[str, tuple[Any, Any]] = {
 """The current value and another one for each setting that is fixed at creation."""
 NEED_SECRETS = ("notifications.channels", "notifications.heartbeat_secret", "state_backup")
 """The settings that the tests of notifications and backups change."""
+NEED_GATEWAY = ("identity_providers",)
 STATE = a_cluster_state(nodes=[M1], services=[a_service(ports=(Port(target=80, published=8080),))])
 NEED_HOOK = ("acme.dns_zones", "acme.wildcards")
 WITH_HOOK = a_cluster_state(nodes=[M1], acme=AcmeSettings(dns_hook="/bin/hook"))
 
 
 def test_every_setting_is_listed() -> None:
-    assert sorted(_paths(ClusterSpec())) == sorted([*CHANGED, *REFUSED, *NEED_SECRETS])
+    assert sorted(_paths(ClusterSpec())) == sorted(
+        [*CHANGED, *REFUSED, *NEED_SECRETS, *NEED_GATEWAY]
+    )
 
 
 @pytest.mark.parametrize("path", CHANGED)

@@ -1,6 +1,7 @@
 """Configures identity providers, and signs in at a gateway."""
 
 import hashlib
+import json
 from typing import Any
 
 from cryptography.hazmat.primitives import serialization
@@ -19,6 +20,15 @@ async def configure(site: Site, *providers: dict[str, Any], **settings: Any) -> 
 async def log_in(site: Site, id_token: str, **more: Any) -> HttpResponse:
     """Sends a token to the gateway, without any other credential."""
     return await site.ask("POST", "/login", {"id_token": id_token, **more}, authorization="")
+
+
+async def log_in_raw(
+    site: Site, id_token: str, source: str = "127.0.0.1", **more: Any
+) -> HttpResponse:
+    """Works like `log_in`, but without a thread, and from the address `source`."""
+    body = json.dumps({"id_token": id_token, **more}).encode()
+    head = site.head("POST", "/login", authorization="", content_length=str(len(body)))
+    return await site.send(head + body, source)
 
 
 def a_signing_request() -> tuple[str, str, str]:

@@ -75,11 +75,12 @@ function EntryChanges({changes}) {
 }
 
 // An object is written as its kind and its name, such as "admission-policy limits".
-function changeOf({object, did, fields = [], image}) {
+function changeOf({object, did, fields = [], image, ...more}) {
   const [kind, name] = object.split(" ");
   const subject = did === "removed" || !name ? object
     : html`<${Link} kind=${kind.replaceAll("-", "_")} name=${name}>${object}<//>`;
-  const details = fields.map(field => field === "image" && image ? `image ${image}` : field).join(", ");
+  const details = [...fields.map(field => field === "image" && image ? `image ${image}` : field),
+    ...Object.entries(more).map(([key, value]) => `${key.replace("_", " ")} ${value}`)].join(", ");
   // Some actions are phrases that precede their object, such as "requested a move of".
   const isPhrase = / (of|to)$/.test(did);
   return html`<div>${isPhrase ? html`${did} ${subject}` : html`${subject} ${did}`}
