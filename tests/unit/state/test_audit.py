@@ -176,6 +176,7 @@ DECLARING = {
 }
 """The commands whose audit line is derived from what they changed."""
 BY_THE_CLUSTER = {
+    "ForgetUsedToken",
     "AddRunTasks",
     "AllowKeySwitch",
     "AttachImageVolumes",

@@ -216,12 +216,12 @@ def revocation_commands(
     """
     if id_or_name in state.accesses:
         return (RemoveAccess(access_id=id_or_name),)
-    if USER_NAME.check(id_or_name) and not is_login_name(id_or_name):
-        raise NotFound(f"credential {id_or_name} not found")
     owned = [
         each for each in state.accesses.values() if each.name == id_or_name and not each.revoked
     ]
     removed = tuple(RemoveAccess(access_id=each.id) for each in owned)
+    if USER_NAME.check(id_or_name) and not owned:
+        raise NotFound(f"credential {id_or_name} not found")
     if id_before(id_or_name) in state.accesses or is_login_name(id_or_name):
         return removed
     before = Access(

@@ -10,6 +10,7 @@ SHOWN_ON = {
     "/imports": "/federation",
     "/join-tokens": "/access",
     "/leases": "/cluster",
+    "/login": "/",
     "/mesh": "/cluster",
     "/past-events": "/events",
     "/peerings": "/federation",
