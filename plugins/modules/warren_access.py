@@ -14,7 +14,7 @@ description:
     signed by the cluster. The certificate is renewed automatically when the file is used in the
     last third of its lifetime.
   - If the file holds a credential of the same user that allows more than the new one, by its role,
-    its kinds or its final date, the module revokes it.
+    its stacks, its kinds or its final date, the module revokes it.
   - A revocation also ends the commands, logs and watches that the credential has open.
 author:
   - The Warren authors (@warren)
@@ -36,10 +36,19 @@ options:
       - Role of the user. V(operator) has full access, V(viewer) has read-only access without secret
         values, and V(backup) can create backups.
       - V(deployer), added in 0.2.0, can change workloads, but not admission policies, credentials,
-        nodes or the cluster, and cannot run commands in tasks.
+        nodes or the cluster, and cannot run commands in tasks unless it has O(stacks).
+      - V(planner), added in 0.4.0, can read, and can make the dry runs of a deployer.
     type: str
-    choices: [operator, deployer, viewer, backup]
+    choices: [operator, deployer, planner, viewer, backup]
     default: operator
+  stacks:
+    description:
+      - Stacks that the user is limited to, for reads and writes. The cluster's settings must have
+        them. Requires the role V(deployer), V(planner) or V(viewer).
+    type: list
+    elements: str
+    default: []
+    version_added: 0.4.0
   controls:
     description:
       - Kinds of custom resources whose status the user may write and whose removals the user may
@@ -115,6 +124,13 @@ EXAMPLES = r"""
     not_after: "2027-03-01"
     file: carl.yml
 
+- name: Let a team deploy only the stack shop
+  warren.core.warren_access:
+    name: shop-team
+    role: deployer
+    stacks: [shop]
+    file: shop-team.yml
+
 - name: Revoke all credentials of a user
   warren.core.warren_access:
     name: anna
@@ -140,6 +156,13 @@ file:
   description: Path of the context or token file.
   returned: with O(state=present)
   type: str
+objects:
+  description: Existing objects that are in O(stacks), also in check mode.
+  returned: with O(stacks)
+  type: list
+  elements: str
+  sample: [service shop-web, volume shop-data]
+  version_added: 0.4.0
 revoked:
   description: IDs of the credentials that were revoked, because a more limited one replaced them.
   returned: with O(state=present)
@@ -190,9 +213,10 @@ def main() -> None:
             "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             "role": {
                 "type": "str",
-                "choices": ["operator", "deployer", "viewer", "backup"],
+                "choices": ["operator", "deployer", "planner", "viewer", "backup"],
                 "default": "operator",
             },
+            "stacks": {"type": "list", "elements": "str", "default": []},
             "controls": {"type": "list", "elements": "str", "default": []},
             "valid": {"type": "str", "default": "30d"},
             "not_after": {"type": "str"},
@@ -214,7 +238,14 @@ def present(module: WarrenModule) -> dict[str, Any]:
     text, now = module.params["not_after"], datetime.now(UTC)
     not_after = accesses.parse_final_date(text) if text is not None else None
     accesses.check_validity(valid, None, now)
-    limits: dict[str, Any] = {"role": role, "controls": controls, "not_after": not_after}
+    # The manager checks that the stacks exist.
+    stacks = accesses.limited_stacks(module.params["stacks"], role, module.params["stacks"])
+    limits: dict[str, Any] = {
+        "role": role,
+        "controls": controls,
+        "not_after": not_after,
+        "stacks": stacks,
+    }
     is_over = not_after is not None and not_after <= now
     if is_over:
         module.warn(f"the access of {name} ended at {text}, so no credential is issued")
@@ -222,8 +253,9 @@ def present(module: WarrenModule) -> dict[str, Any]:
         stored = [each for each in client.list_accesses() if each.name == name]
         found = None if is_over else credential_in_file(module, stored)
         result: dict[str, Any] = {"changed": False, "file": str(file), "access": {}, "revoked": []}
-        wanted = (valid, role, controls, not_after)
-        if found and (found.valid, found.role, found.controls, found.not_after) == wanted:
+        if stacks:
+            result["objects"] = issuing.objects_in(client, stacks)
+        if found and found.valid == valid and limits == {k: getattr(found, k) for k in limits}:
             return result | {"access": credential_reports.access(found)}
         held = id_in(file)
         revoked = [each.id for each in stored if each.id == held and each.exceeds(**limits)]
@@ -231,6 +263,8 @@ def present(module: WarrenModule) -> dict[str, Any]:
         if module.check_mode:
             if not is_over:
                 issuing.check(client, **limits)
+                for stack in set(stacks).difference(client.get_cluster().spec.stacks):
+                    module.warn(f"the cluster's settings have no stack {stack} yet")
             return result
         content = ""
         if not is_over:

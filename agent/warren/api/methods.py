@@ -58,6 +58,8 @@ class Method:
     """True if the stream starts with the current state, so that it can be reopened
     transparently.
     """
+    enters_tasks: bool = False
+    """True if a deployer that is limited to stacks may call it too, for the tasks of those."""
 
     @property
     def path(self) -> str:
@@ -167,12 +169,10 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "OrderCertificates", DEPLOYERS, changes=True),
     Method("Control", "Rebalance", USERS, changes=True),
     Method("Control", "Logs", READERS),
-    Method("Control", "Exec", USERS, changes=True, repeatable=False),
-    Method("Control", "ExecStream", USERS, changes=True, repeatable=False),
-    Method("Control", "ExecAsUser", USERS, changes=True, repeatable=False),
-    Method("Control", "ExecStreamAsUser", USERS, changes=True, repeatable=False),
-    Method("Control", "Copy", USERS, changes=True, repeatable=False),
-    Method("Control", "PortForward", USERS, changes=True, repeatable=False),
+    *(
+        Method("Control", name, USERS, changes=True, repeatable=False, enters_tasks=True)
+        for name in ("Exec", "ExecStream", "ExecAsUser", "ExecStreamAsUser", "Copy", "PortForward")
+    ),
     Method("Control", "Attach", DEPLOYERS, changes=True, repeatable=False),
     Method("Control", "FillVolume", DEPLOYERS, changes=True, repeatable=False),
     Method("Control", "StopTask", DEPLOYERS, changes=True),

@@ -7520,6 +7520,7 @@ class StackSettings(_message.Message):
     MAX_PRIORITY_FIELD_NUMBER: _builtins.int
     SHARED_FIELD_NUMBER: _builtins.int
     QUOTA_FIELD_NUMBER: _builtins.int
+    VOLUME_DRIVERS_FIELD_NUMBER: _builtins.int
     max_priority: Global___Priority.ValueType
     @_builtins.property
     def hosts(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
@@ -7529,6 +7530,8 @@ class StackSettings(_message.Message):
     def shared(self) -> Global___SharedObjects: ...
     @_builtins.property
     def quota(self) -> Global___StackQuota: ...
+    @_builtins.property
+    def volume_drivers(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -7537,10 +7540,11 @@ class StackSettings(_message.Message):
         max_priority: Global___Priority.ValueType = ...,
         shared: Global___SharedObjects | None = ...,
         quota: Global___StackQuota | None = ...,
+        volume_drivers: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["quota", b"quota", "shared", b"shared"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["hosts", b"hosts", "max_priority", b"max_priority", "published_ports", b"published_ports", "quota", b"quota", "shared", b"shared"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["hosts", b"hosts", "max_priority", b"max_priority", "published_ports", b"published_ports", "quota", b"quota", "shared", b"shared", "volume_drivers", b"volume_drivers"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7555,6 +7559,7 @@ class SharedObjects(_message.Message):
     VOLUMES_FIELD_NUMBER: _builtins.int
     SERVICES_FIELD_NUMBER: _builtins.int
     IMAGES_FIELD_NUMBER: _builtins.int
+    BACKUP_TARGETS_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def secrets(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
@@ -7565,6 +7570,8 @@ class SharedObjects(_message.Message):
     def services(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def images(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def backup_targets(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -7573,10 +7580,11 @@ class SharedObjects(_message.Message):
         volumes: _abc.Iterable[_builtins.str] | None = ...,
         services: _abc.Iterable[_builtins.str] | None = ...,
         images: _abc.Iterable[_builtins.str] | None = ...,
+        backup_targets: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["configs", b"configs", "images", b"images", "secrets", b"secrets", "services", b"services", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backup_targets", b"backup_targets", "configs", b"configs", "images", b"images", "secrets", b"secrets", "services", b"services", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7606,6 +7614,33 @@ class StackQuota(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___StackQuota: _TypeAlias = StackQuota  # noqa: Y015
+
+@_typing.final
+class StackUsage(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STACK_FIELD_NUMBER: _builtins.int
+    USED_FIELD_NUMBER: _builtins.int
+    QUOTA_FIELD_NUMBER: _builtins.int
+    stack: _builtins.str
+    @_builtins.property
+    def used(self) -> Global___StackQuota: ...
+    @_builtins.property
+    def quota(self) -> Global___StackQuota: ...
+    def __init__(
+        self,
+        *,
+        stack: _builtins.str = ...,
+        used: Global___StackQuota | None = ...,
+        quota: Global___StackQuota | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["quota", b"quota", "used", b"used"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["quota", b"quota", "stack", b"stack", "used", b"used"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___StackUsage: _TypeAlias = StackUsage  # noqa: Y015
 
 @_typing.final
 class Cluster(_message.Message):
@@ -15324,6 +15359,7 @@ class ClusterView(_message.Message):
     RECEIVERS_FIELD_NUMBER: _builtins.int
     IDENTITY_WARNINGS_FIELD_NUMBER: _builtins.int
     CA_PEERINGS_LEFT_FIELD_NUMBER: _builtins.int
+    QUOTAS_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     version: _builtins.int
     leader: _builtins.str
@@ -15369,6 +15405,8 @@ class ClusterView(_message.Message):
     def identity_warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def ca_peerings_left(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def quotas(self) -> _containers.RepeatedCompositeFieldContainer[Global___StackUsage]: ...
     def __init__(
         self,
         *,
@@ -15400,10 +15438,11 @@ class ClusterView(_message.Message):
         receivers: _abc.Iterable[Global___ReceiverView] | None = ...,
         identity_warnings: _abc.Iterable[_builtins.str] | None = ...,
         ca_peerings_left: _abc.Iterable[_builtins.str] | None = ...,
+        quotas: _abc.Iterable[Global___StackUsage] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_restored_at", b"_restored_at", "_state_backup", b"_state_backup", "_store", b"_store", "ca_rotation", b"ca_rotation", "created_at", b"created_at", "restored_at", b"restored_at", "spec", b"spec", "state_backup", b"state_backup", "store", b"store"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_restored_at", b"_restored_at", "_state_backup", b"_state_backup", "_store", b"_store", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_peerings_left", b"ca_peerings_left", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "identity_warnings", b"identity_warnings", "image_warnings", b"image_warnings", "index", b"index", "leader", b"leader", "managers", b"managers", "network_warnings", b"network_warnings", "networks", b"networks", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "receivers", b"receivers", "restored_at", b"restored_at", "services", b"services", "silence", b"silence", "spec", b"spec", "state_backup", b"state_backup", "store", b"store", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation", "_restored_at", b"_restored_at", "_state_backup", b"_state_backup", "_store", b"_store", "autolock", b"autolock", "ca_digest", b"ca_digest", "ca_peerings_left", b"ca_peerings_left", "ca_rotation", b"ca_rotation", "commands_version", b"commands_version", "created_at", b"created_at", "id", b"id", "identity_warnings", b"identity_warnings", "image_warnings", b"image_warnings", "index", b"index", "leader", b"leader", "managers", b"managers", "network_warnings", b"network_warnings", "networks", b"networks", "nodes", b"nodes", "nodes_ready", b"nodes_ready", "nodes_silent", b"nodes_silent", "quotas", b"quotas", "receivers", b"receivers", "restored_at", b"restored_at", "services", b"services", "silence", b"silence", "spec", b"spec", "state_backup", b"state_backup", "store", b"store", "tasks_running", b"tasks_running", "term", b"term", "version", b"version", "warren", b"warren"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ca_rotation: _TypeAlias = _typing.Literal["ca_rotation"]  # noqa: Y015
     _WhichOneofArgType__ca_rotation: _TypeAlias = _typing.Literal["_ca_rotation", b"_ca_rotation"]  # noqa: Y015

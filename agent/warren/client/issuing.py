@@ -14,6 +14,7 @@ from warren.client import contexts, renewal
 from warren.client.contexts import Context
 from warren.model.accesses import Access, AccessRole
 from warren.model.errors import InvalidInput, WarrenError
+from warren.model.stack_settings import image_owner, stack_of
 
 if TYPE_CHECKING:
     from warren.client.client import Client
@@ -27,6 +28,7 @@ def issue(
     valid: timedelta,
     controls: Sequence[str] = (),
     not_after: datetime | None = None,
+    stacks: Sequence[str] = (),
 ) -> Context:
     """Issues a new credential for a user and returns it as a context."""
     from warren.pki import certificates
@@ -34,7 +36,7 @@ def issue(
     key = certificates.new_key()
     request = certificates.signing_request(key, user)
     issued = client.issue_operator_certificate(
-        request, user, role=role, valid=valid, controls=controls, not_after=not_after
+        request, user, role=role, valid=valid, controls=controls, not_after=not_after, stacks=stacks
     )
     return renewal.certified(
         cluster=issued.cluster,
@@ -46,15 +48,42 @@ def issue(
 
 
 def check(
-    client: "Client", *, role: AccessRole, controls: Sequence[str], not_after: datetime | None
+    client: "Client",
+    *,
+    role: AccessRole,
+    controls: Sequence[str],
+    not_after: datetime | None,
+    stacks: Sequence[str] = (),
 ) -> None:
     """Raises FailedPrecondition if the managers are too old to issue such a credential."""
     request = warren_pb2.IssueOperatorCertificateRequest(
-        role=warren_pb2.AccessRole.Value(f"ACCESS_ROLE_{role.name}"), controls=controls
+        role=warren_pb2.AccessRole.Value(f"ACCESS_ROLE_{role.name}"),
+        controls=controls,
+        stacks=stacks,
     )
     if not_after is not None:
         request.not_after.FromDatetime(not_after)
     request_versions.fit(request, request_versions.supported_by(client.get_cluster()))
+
+
+def objects_in(client: "Client", stacks: Sequence[str]) -> list[str]:
+    """Returns the existing objects that are in these stacks, such as `service shop-web`."""
+    if not stacks:
+        return []
+    found = {
+        "service": [each.service.spec.name for each in client.list_services(summary=True)],
+        "route": [each.spec.name for each in client.list_routes()],
+        "secret": [each.spec.name for each in client.list_secrets()],
+        "config": [each.spec.name for each in client.list_configs()],
+        "volume": [each.volume.spec.name for each in client.list_volumes(usage=False)],
+        "image": [name for each in client.list_pushed_images() for name in each.image.names],
+    }
+    return [
+        f"{noun} {name}"
+        for noun, names in found.items()
+        for name in names
+        if stack_of(image_owner(name) if noun == "image" else name, stacks)
+    ]
 
 
 def write(file: Path, context: Context) -> None:

@@ -16,14 +16,19 @@ from urllib.parse import quote, unquote
 import grpc
 
 from warren.api import status
-from warren.api.methods import MANAGER, OPERATOR, PEER, WORKER, Method
-from warren.model import provenance
-from warren.model.accesses import id_before
+from warren.api.methods import DEPLOYER, MANAGER, OPERATOR, PEER, PLANNER, WORKER, Method
+from warren.core.specs import registry_credentials
+from warren.core.stacks import writes as stack_writes
+from warren.core.stacks.scopes import StackScope
+from warren.manager import request_rules
+from warren.model import provenance, registries
+from warren.model.accesses import Access, id_before
 from warren.model.errors import PermissionDenied, Unauthenticated, Unavailable
 from warren.model.links import PeeringRole
 from warren.model.nodes import REMOVED, NodeRole
 from warren.model.peerings import Peering
 from warren.model.records import replace
+from warren.model.services import TaskTemplate
 from warren.pki import certificates
 from warren.state.cluster import ClusterState
 
@@ -55,6 +60,13 @@ class ApiCaller:
     """The job that the call is part of, as claimed by the client."""
     guard: Callable[[Any], Any] | None = None
     """Adds the conditions of a ConditionalWrite to the function that decides the write."""
+    scope: StackScope | None = None
+    """The stacks that the credential is limited to. `with_current_roles` sets it."""
+
+    @property
+    def is_deployer(self) -> bool:
+        """True if a deployer's limits apply. A planner's dry run predicts a deployer's change."""
+        return DEPLOYER in self.roles or PLANNER in self.roles
 
     @property
     def is_root(self) -> bool:
@@ -118,7 +130,7 @@ def forwarding_metadata(caller: ApiCaller) -> tuple[tuple[str, str], ...]:
 def authorized(method: Method, caller: ApiCaller, state: ClusterState, now: datetime) -> ApiCaller:
     """Returns the caller with its current roles, or raises the reason why it may not call."""
     caller = authenticated(caller, state, now)
-    require(caller, method)
+    require_current(caller, method)
     return caller
 
 
@@ -141,17 +153,40 @@ def require_unexpired(name: str, expires_at: datetime | None, now: datetime) -> 
 
 
 def require(caller: ApiCaller, method: Method) -> None:
-    """Raises Unauthenticated or PermissionDenied unless the caller may call the method."""
-    allowed = sorted(method.callers)
-    if not allowed or caller.roles.intersection(allowed):
+    """Raises Unauthenticated or PermissionDenied unless one of the roles may call the method."""
+    if not method.callers or caller.roles & method.callers:
         return
     if not caller.roles:
         raise Unauthenticated(f"{method.name} requires a client certificate issued by this cluster")
-    actual = " and ".join(sorted(caller.roles))
+    may_plan = PLANNER in caller.roles and request_rules.has_dry_run(method)
+    if not may_plan and not (DEPLOYER in caller.roles and method.enters_tasks):
+        raise _wrong_role(caller, method)
+
+
+def require_current(caller: ApiCaller, method: Method) -> None:
+    """Works like `require` for a caller with its current roles, whose stacks are then known."""
+    require(caller, method)
+    if caller.scope is not None:
+        request_rules.require_available(method, caller.scope)
+    elif method.enters_tasks and DEPLOYER in caller.roles:
+        raise _wrong_role(caller, method, "; only a deployer that is limited to stacks may call it")
+
+
+def _wrong_role(caller: ApiCaller, method: Method, hint: str = "") -> PermissionDenied:
+    allowed, actual = sorted(method.callers), " and ".join(sorted(caller.roles))
     wanted = " or ".join(filter(None, (", ".join(allowed[:-1]), allowed[-1])))
-    raise PermissionDenied(
-        f"{method.name} requires the role {wanted}, but {caller.name} is {actual}"
+    return PermissionDenied(
+        f"{method.name} requires the role {wanted}, but {caller.name} is {actual}{hint}"
     )
+
+
+def may_use(caller: ApiCaller, method: Method) -> bool:
+    """Returns whether the caller, with its current roles, may call the method for real."""
+    try:
+        require_current(caller, method)
+    except PermissionDenied:
+        return False
+    return PLANNER not in caller.roles or PLANNER in method.callers
 
 
 def require_controls(caller: ApiCaller, state: ClusterState, kind: str) -> None:
@@ -165,6 +200,28 @@ def require_controls(caller: ApiCaller, state: ClusterState, kind: str) -> None:
         raise PermissionDenied(
             f"the credential of {caller.name} does not control the kind {kind}; get one that does "
             f"with: warren {issue} {kind}-controller --role deployer --controls {kind}"
+        )
+
+
+def require_registry_access(
+    caller: ApiCaller, state: ClusterState, container: TaskTemplate, name: str
+) -> None:
+    """Raises PermissionDenied unless stored credentials may be sent to the image's registry.
+
+    The image is inspected before a write is checked, also in a dry run, and the caller chooses the
+    registry. `name` is the service or the stack.
+    """
+    if not (container.registry_secret or container.registry_auth):
+        return
+    if (scope := caller.scope) is not None:
+        for action in stack_writes.grants_for(scope, name).usable(
+            "secret", container.registry_secret
+        ):
+            raise scope.denial(action)
+    if PLANNER in caller.roles and not registry_credentials.is_in_use(state, container):
+        registry = registries.registry_of(container.image)
+        raise PermissionDenied(
+            f"{caller.name} is a planner, and no service sends these credentials to {registry} yet"
         )
 
 
@@ -209,7 +266,17 @@ def _user_with_current_roles(caller: ApiCaller, state: ClusterState) -> ApiCalle
         return caller
     if access is None or access.revoked:
         raise PermissionDenied(f"the credential of {caller.name} was revoked")
-    return replace(caller, roles=frozenset({access.role.value}))
+    scope = _scope_of(access, state) if access.stacks else None
+    return replace(caller, roles=frozenset({access.role.value}), scope=scope)
+
+
+def _scope_of(access: Access, state: ClusterState) -> StackScope:
+    assert state.cluster is not None
+    scope = StackScope(user=access.name, stacks=access.stacks, configured=state.cluster.spec.stacks)
+    for stack in access.stacks:
+        if stack not in scope.configured:
+            raise scope.denial(f"make calls: the cluster's settings no longer have {stack}")
+    return scope
 
 
 def _roles_of(node_id: str, state: ClusterState) -> frozenset[str]:

@@ -42,6 +42,12 @@ class AccessRole(Enum):
     """The user can read, and can make the dry runs that a deployer can make."""
 
 
+_LESSER = {
+    AccessRole.PLANNER: (AccessRole.VIEWER,),
+    AccessRole.DEPLOYER: (AccessRole.VIEWER, AccessRole.PLANNER),
+}
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Access:
     """A user's credential, which covers the first certificate and all its renewals.
@@ -87,12 +93,19 @@ class Access:
         return min(now + self.valid, self.not_after or now + self.valid)
 
     def exceeds(
-        self, role: AccessRole, controls: Iterable[str], not_after: datetime | None
+        self,
+        role: AccessRole,
+        controls: Iterable[str],
+        not_after: datetime | None,
+        stacks: Collection[str] = (),
     ) -> bool:
         """Returns whether it allows anything that a credential with these limits does not."""
-        is_viewer_of_deployer = (self.role, role) == (AccessRole.VIEWER, AccessRole.DEPLOYER)
+        # Only a deployer that is limited to stacks can run commands in tasks.
+        enters_tasks = self.role is role is AccessRole.DEPLOYER and self.stacks and not stacks
         return (
-            not (role in (self.role, AccessRole.OPERATOR) or is_viewer_of_deployer)
+            not (role in (self.role, AccessRole.OPERATOR) or self.role in _LESSER.get(role, ()))
+            or bool(enters_tasks)
+            or bool(stacks and not (self.stacks and set(self.stacks) <= set(stacks)))
             or not set(self.controls) <= set(controls)
             or (not_after is not None and (self.not_after is None or not_after < self.not_after))
         )

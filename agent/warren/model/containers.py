@@ -10,7 +10,7 @@ from dataclasses import fields, replace
 from typing import Any, TypeVar
 
 from warren.model import proxies, registries
-from warren.model.resources import ResourceReservations
+from warren.model.resources import ResourceReservations, Resources
 from warren.model.services import ServiceSpec, TaskTemplate
 from warren.model.sidecars import Sidecar
 from warren.model.units import Bytes
@@ -136,8 +136,8 @@ def reservations(template: TaskTemplate) -> ResourceReservations:
     proxy = template.proxy.reserved_memory if template.proxy is not None else 0
     return replace(
         own,
-        memory=Bytes(proxy + int(_peak(template, lambda reserved: reserved.memory))),
-        cpus=round(_peak(template, lambda reserved: reserved.cpus), 6),
+        memory=Bytes(proxy + int(_peak(template, lambda each: each.reservations.memory))),
+        cpus=round(_peak(template, lambda each: each.reservations.cpus), 6),
     )
 
 
@@ -148,10 +148,16 @@ def memory_limit(template: TaskTemplate) -> int:
     return sum(limits) if all(limits) else 0
 
 
-def _peak(template: TaskTemplate, amount: Callable[[ResourceReservations], float]) -> float:
+def peak_limits(template: TaskTemplate) -> tuple[float, int]:
+    """Returns the highest sums of the CPU and memory limits of containers that run together."""
+    cpus = _peak(template, lambda each: each.limits.cpus)
+    return cpus, int(_peak(template, lambda each: each.limits.memory))
+
+
+def _peak(template: TaskTemplate, amount: Callable[[Resources], float]) -> float:
     running = peak = 0.0
     for sidecar in template.sidecars:
-        total = running + amount(sidecar.resources.reservations)
+        total = running + amount(sidecar.resources)
         peak = max(peak, total)
         running = running if sidecar.once else total
-    return max(peak, running + amount(template.resources.reservations))
+    return max(peak, running + amount(template.resources))

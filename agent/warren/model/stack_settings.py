@@ -4,16 +4,18 @@ An object is in a stack if its name is the stack's name, or starts with that and
 configured stacks cannot overlap, so an object is in at most one of them.
 """
 
-from collections.abc import Iterable
+from collections.abc import Container, Mapping
 from typing import Annotated
 
-from warren.model.constraints import DNS_LABEL, PortRange, Range, WebHost
+from warren.model import web_addresses
+from warren.model.constraints import DNS_LABEL, ImageName, PortRange, Range, WebHost
+from warren.model.pushed_images import pushed_repository
 from warren.model.records import dataclass
 from warren.model.services import Priority
 from warren.model.units import Bytes
 
 STACKS_MAX = 1000
-"""The maximum number of configured stacks."""
+_NAME_MAX = 64
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -33,7 +35,8 @@ class SharedObjects:
     configs: tuple[Annotated[str, DNS_LABEL], ...] = ()
     volumes: tuple[Annotated[str, DNS_LABEL], ...] = ()
     services: tuple[Annotated[str, DNS_LABEL], ...] = ()
-    images: tuple[str, ...] = ()
+    backup_targets: tuple[Annotated[str, DNS_LABEL], ...] = ()
+    images: tuple[Annotated[str, ImageName()], ...] = ()
     """The repositories of pushed images."""
 
 
@@ -42,10 +45,25 @@ class StackSettings:
     """One entry of the `stacks` key of the cluster settings."""
 
     hosts: tuple[Annotated[str, WebHost()], ...] = ()
-    """The hosts of its routes. A wildcard also grants the names that it matches."""
+    """The hosts of its routes. A wildcard grants all names below its domain."""
     published_ports: tuple[Annotated[str, PortRange()], ...] = ()
     max_priority: Priority = Priority.NORMAL
+    volume_drivers: tuple[Annotated[str, DNS_LABEL], ...] = ()
+    """The drivers besides `local`. Their options can name any data that the driver reaches."""
     shared: SharedObjects = SharedObjects()
+    quota: StackQuota = StackQuota()
+
+    def __post_init__(self) -> None:
+        """Normalizes the hosts, as routes do."""
+        object.__setattr__(self, "hosts", tuple(map(web_addresses.clean_host, self.hosts)))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StackUsage:
+    """What the services of a stack ask for together, and its quota."""
+
+    stack: str
+    used: StackQuota = StackQuota()
     quota: StackQuota = StackQuota()
 
 
@@ -54,6 +72,30 @@ def contains(stack: str, name: str) -> bool:
     return name.startswith(stack) and name[len(stack) : len(stack) + 1] in ("", "-")
 
 
-def stack_of(name: str, stacks: Iterable[str]) -> str:
+def stack_of(name: str, stacks: Container[str]) -> str:
     """Returns the one of `stacks` that contains the name, or an empty string."""
-    return next((stack for stack in stacks if contains(stack, name)), "")
+    while name and name not in stacks:
+        name = name[:_NAME_MAX].rpartition("-")[0]
+    return name
+
+
+def image_owner(image: str) -> str:
+    """Returns the part of an image's name that places it in a stack: `shop` for `shop/web:2`.
+
+    It is empty if the name starts with a registry.
+    """
+    first = pushed_repository(image).partition("/")[0] if image else ""
+    return "" if "." in first or ":" in first else first
+
+
+def holders_of_host(host: str, stacks: Mapping[str, StackSettings]) -> frozenset[str]:
+    """Returns the stacks with the most specific grant for a route's host.
+
+    A wildcard therefore never includes a name that is granted to another stack.
+    """
+    labels = host.split(".")
+    wildcards = (".".join(("*", *labels[start:])) for start in range(1, len(labels)))
+    for grant in (host, *wildcards):
+        if found := frozenset(name for name, each in stacks.items() if grant in each.hosts):
+            return found
+    return frozenset()

@@ -16,6 +16,7 @@ from warren.model.records import dataclass
 from warren.model.rollouts import Pin, Rollout, Strategy
 from warren.model.secrets import ConfigSpec, FileImportView, KeyLock, SecretSpec
 from warren.model.services import Bytes, Revision, Run, Service, ServiceMode, ServiceSpec
+from warren.model.stack_settings import StackUsage
 from warren.model.stores import StoreView
 from warren.model.tasks import Task
 from warren.model.volumes import DataState, Volume, VolumeCopy, VolumeSpec, VolumeUsage
@@ -413,6 +414,8 @@ class ClusterView:
     state_backup: BackupView | None = None
     restored_at: datetime | None = None
     """The time of a restore that no operator has confirmed with a take-over yet."""
+    quotas: tuple[StackUsage, ...] = ()
+    """The usage and the quota of each configured stack."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,5 +1,6 @@
 """Converts the cluster's settings, managers, storage engine and leases to plain data."""
 
+from dataclasses import asdict
 from datetime import timedelta
 from typing import Any
 
@@ -67,6 +68,7 @@ def cluster(view: ClusterView) -> dict[str, Any]:
         "network_warnings": list(view.network_warnings),
         "image_warnings": list(view.image_warnings),
         "receivers": receivers(view),
+        "quotas": quotas(view),
         "identity_warnings": list(view.identity_warnings),
         "state_backups": backup_reports.status(view.state_backup),
         "restored_at": units.format_time(view.restored_at) if view.restored_at else None,
@@ -76,6 +78,14 @@ def cluster(view: ClusterView) -> dict[str, Any]:
         "ca_digest": view.ca_digest,
         "warren": view.warren,
     }
+
+
+def quotas(view: ClusterView) -> list[dict[str, Any]]:
+    """Returns what each configured stack asks for, and its quota. Memory is in bytes."""
+    return [
+        {"stack": each.stack, "used": asdict(each.used), "quota": asdict(each.quota)}
+        for each in view.quotas
+    ]
 
 
 def store(view: StoreView) -> dict[str, Any]:

@@ -45,6 +45,7 @@ def access(found: Access) -> dict[str, Any]:
         "revoked": found.revoked,
         "kind": "token" if found.token_hash else "certificate",
         **({"controls": list(found.controls)} if found.controls else {}),
+        **({"stacks": list(found.stacks)} if found.stacks else {}),
         **({"not_after": units.format_time(found.not_after)} if found.not_after else {}),
     }
 

@@ -1,16 +1,21 @@
 """`warren access`: issues, lists and revokes user credentials."""
 
 import argparse
+import sys
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from difflib import get_close_matches
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from warren.cli import common
 from warren.cli.common import Options, Subparsers
 from warren.cli.output import listing
 from warren.model.accesses import USER_NAME, Access, AccessRole, is_revoked, parse_final_date
 from warren.model.errors import InvalidInput, NotFound
+
+if TYPE_CHECKING:
+    from warren.client import Client
 
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
@@ -41,6 +46,10 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         help="write the context to this file, readable only by you (default: stdout)",
     )
     parser = common.add_command(
+        commands, shared, "can", "show a credential's role, and the objects in its stacks", can
+    )
+    parser.add_argument("access", metavar="USER|ID")
+    parser = common.add_command(
         commands, shared, "rm revoke", "revoke credentials by user name or ID", revoke
     )
     parser.add_argument("access", nargs="+", metavar="USER|ID")
@@ -53,7 +62,15 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
 
 
 def add_limit_options(parser: argparse.ArgumentParser) -> None:
-    """Adds `--until` and `--controls`, which certificates and tokens share."""
+    """Adds `--stack`, `--until` and `--controls`, which certificates and tokens share."""
+    parser.add_argument(
+        "--stack",
+        action="extend",
+        type=lambda text: text.replace(",", " ").split() or [text],
+        default=[],
+        metavar="STACK",
+        help="limit a deployer, planner or viewer to the objects of this stack (repeatable)",
+    )
     parser.add_argument(
         "--until",
         type=_final_date,
@@ -88,7 +105,42 @@ def expiry_text(access: Access) -> str:
 def role_text(access: Access) -> str:
     """Returns the text of the ROLE column, such as `deployer (controls database)`."""
     controls = f" (controls {', '.join(access.controls)})" if access.controls else ""
-    return access.role.value + controls
+    stacks = f" (stacks {', '.join(access.stacks)})" if access.stacks else ""
+    return access.role.value + controls + stacks
+
+
+def report_stacks(client: "Client", options: Options) -> None:
+    """Lists the objects that a new credential reaches, on stderr because stdout may be the key."""
+    from warren.client import issuing
+
+    if options.stack:
+        found = ", ".join(issuing.objects_in(client, options.stack)) or "no objects yet"
+        print(f"limited to {', '.join(options.stack)}: {found}", file=sys.stderr)
+
+
+def can(options: Options) -> int:
+    """Shows what the credentials of a user, or one credential, can reach."""
+    from warren.client import issuing
+    from warren.reports import credential_reports
+
+    with common.client(options) as client:
+        accesses = client.list_accesses()
+        _check_revocable([options.access], accesses, unlisted=False)
+        found = [
+            (each, issuing.objects_in(client, each.stacks))
+            for each in accesses
+            if options.access in (each.name, each.id) and not each.revoked
+        ]
+    lines = []
+    for each, objects in found:
+        lines.append(f"{each.name} ({each.id}): {role_text(each)}")
+        reach = (objects or ["no objects yet"]) if each.stacks else ["the whole cluster"]
+        lines += [f"  {line}" for line in reach]
+    if options.output != "table":
+        data = [{**credential_reports.access(each), "objects": objects} for each, objects in found]
+        return common.show_data(options, data)
+    print("\n".join(lines))
+    return 0
 
 
 def ls(options: Options) -> int:
@@ -131,7 +183,9 @@ def issue(options: Options) -> int:
             valid=options.valid,
             controls=options.controls,
             not_after=options.until,
+            stacks=options.stack,
         )
+        report_stacks(client, options)
     if file is not None:
         issuing.write(file, context)
         return common.show_result(options, {"file": options.file})

@@ -33,6 +33,10 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("stack", metavar="STACK")
     listing.add_options(parser, key="id")
     common.add_stale_option(parser)
+    summary = "list the configured stacks with their usage and quotas"
+    listing.add_options(
+        common.add_command(commands, shared, "quotas", summary, quotas), key="stack"
+    )
     summary = "remove a stack with its services, routes, secrets and configs"
     parser = common.add_command(commands, shared, "rm", summary, rm)
     parser.add_argument("stack", metavar="STACK")
@@ -43,6 +47,28 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         "--dry-run", action="store_true", help="show what would be removed without removing it"
     )
     wait_options.add_wait_options(parser)
+
+
+def quotas(options: Options) -> int:
+    """Lists what the services of each configured stack ask for, out of its quota."""
+    from warren.model.units import format_bytes_short
+    from warren.reports import cluster_reports
+
+    with common.client(options) as client:
+        data = cluster_reports.quotas(client.get_cluster())
+    formats: dict[str, Any] = {"tasks": str, "cpus": "{:g}".format, "memory": format_bytes_short}
+
+    def share(used: float, quota: float, key: str) -> str:
+        return f"{formats[key](used)}/{formats[key](quota) if quota else '-'}"
+
+    rows = [
+        (
+            each["stack"],
+            *(share(each["used"][key], each["quota"][key], key) for key in formats),
+        )
+        for each in data
+    ]
+    return listing.show(options, data, ("STACK", "TASKS", "CPUS", "MEMORY"), rows)
 
 
 def ls(options: Options, *, with_stopped: bool = True) -> int:

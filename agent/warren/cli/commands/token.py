@@ -53,7 +53,9 @@ def create(options: Options) -> int:
             valid=options.ttl,
             controls=options.controls,
             not_after=options.until,
+            stacks=options.stack,
         )
+        access.report_stacks(client, options)
     if options.output != "table":
         return common.show_data(
             options, {**credential_reports.access(created.access), "token": created.text}

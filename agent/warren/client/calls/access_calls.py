@@ -25,11 +25,12 @@ class AccessCalls(RpcCalls):
         valid: timedelta | None = None,
         controls: Sequence[str] = (),
         not_after: datetime | None = None,
+        stacks: Sequence[str] = (),
     ) -> answers.OperatorCertificate:
         """Issues a user certificate for `csr` (PKCS#10, PEM). `valid` defaults to one year.
 
         `controls` lists the custom resource kinds whose controller the user is. No renewal passes
-        `not_after`.
+        `not_after`. With `stacks`, the user can read and change only their objects.
         """
         return self._rpc(
             "IssueOperatorCertificate",
@@ -40,6 +41,7 @@ class AccessCalls(RpcCalls):
             valid=valid,
             controls=controls,
             not_after=not_after,
+            stacks=stacks,
         )
 
     def renew_access(self, csr: str) -> answers.OperatorCertificate:
@@ -66,6 +68,7 @@ class AccessCalls(RpcCalls):
         valid: timedelta,
         controls: Sequence[str] = (),
         not_after: datetime | None = None,
+        stacks: Sequence[str] = (),
     ) -> AccessToken:
         """Creates a token that the REST API accepts instead of a certificate.
 
@@ -79,6 +82,7 @@ class AccessCalls(RpcCalls):
             valid=valid,
             controls=controls,
             not_after=not_after,
+            stacks=stacks,
         )
 
     def create_sign_in(self) -> SignIn:

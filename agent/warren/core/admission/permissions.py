@@ -53,7 +53,7 @@ class _Dependencies:
 
 def check_deployer(state: ClusterState, command: c.Command, user: str) -> None:
     """Raises PermissionDenied if the command changes something that a deployer must not."""
-    commands = list(_flatten(command))
+    commands = list(flatten(command))
     keys = [key for each in commands for key in changed_keys(state, each)]
     for key in keys:
         if key.kind not in DEPLOYER_KINDS:
@@ -95,6 +95,13 @@ def require_fillable(state: ClusterState, volume: str, user: str) -> None:
         raise PermissionDenied(f"{user} is a deployer, and cannot fill {key}, which is in use")
 
 
+def require_unprotected(state: ClusterState, key: ObjectKey, user: str) -> None:
+    """Raises PermissionDenied unless a deployer may enter a service's tasks, or a volume."""
+    for needed in _dependencies(state):
+        if needed.includes(key):
+            raise PermissionDenied(f"{user} is a deployer, and cannot enter {key}: {needed.reason}")
+
+
 def changed_keys(state: ClusterState, command: c.Command) -> tuple[ObjectKey, ...]:
     """Returns the declared objects that the command changes, removes, restarts or takes over."""
     match command:
@@ -115,11 +122,12 @@ def changed_keys(state: ClusterState, command: c.Command) -> tuple[ObjectKey, ..
             return (key,) if key is not None else ()
 
 
-def _flatten(command: c.Command) -> Iterator[c.Command]:
+def flatten(command: c.Command) -> Iterator[c.Command]:
+    """Yields the command and all commands in it."""
     yield command
     if isinstance(command, c.Batch | c.Transaction):
         for each in command.commands:
-            yield from _flatten(each)
+            yield from flatten(each)
 
 
 def _dependencies(state: ClusterState) -> Iterator[_Dependencies]:

@@ -2,12 +2,13 @@
 
 The API checks published ports, names in a stack, the TLS options of a host and the writers of a
 volume against all other objects, a proxy against its callers and callees, and dependencies and
-affinities for cycles. The log checks only the version of the object that changes, so two such
-writes must not be decided on the same state.
+affinities for cycles, and a stack's services against its quota. The log checks only the version of
+the object that changes, so two such writes must not be decided on the same state.
 """
 
 from collections.abc import Hashable
 
+from warren.core.stacks import quotas
 from warren.core.traffic import call_pairs
 from warren.model import port_spans, slot_templates, stacks
 from warren.model.services import ServiceSpec
@@ -21,6 +22,10 @@ _DECIDE_PAIRS = ("proxy", "mtls", "allow_from", "network_mode")
 def takes_any(state: ClusterState, command: c.Command | None) -> bool:
     """Returns True if the command may claim something that its object does not hold yet."""
     match command:
+        case c.Transaction() | c.PutService() | c.StartRollout() | c.StartRun() if (
+            quotas.takes_quota(state, command)
+        ):
+            return True
         case c.Transaction():
             # A new owner changes no version, so two could adopt the same object at once.
             adopts = any(provenances.stored(state, key) is not None for key in command.owned)

@@ -7,7 +7,7 @@ the secret, but never include the secret's content.
 from warren.core.specs import sidecar_specs
 from warren.model import containers, registries
 from warren.model.errors import FailedPrecondition, InvalidInput
-from warren.model.services import ServiceSpec
+from warren.model.services import ServiceSpec, TaskTemplate
 from warren.state import backups
 from warren.state.cluster import ClusterState
 
@@ -51,6 +51,18 @@ def check_service(spec: ServiceSpec, value: bytes) -> None:
     if isinstance(answer, str):
         message = f"secret {spec.registry_secret} {answer}"
         raise InvalidInput(message, path=f"{spec.name}.registry_secret")
+
+
+def is_in_use(state: ClusterState, container: TaskTemplate) -> bool:
+    """Returns whether a service pulls from the container's registry with the same credentials."""
+
+    def pull(view: TaskTemplate) -> tuple[object, ...]:
+        return view.registry_secret, view.registry_auth, registries.registry_of(view.image)
+
+    stored = (
+        view for each in state.services.values() for view in containers.containers_of(each.spec)
+    )
+    return pull(container) in map(pull, stored)
 
 
 def check_secret(state: ClusterState, name: str, value: bytes) -> None:

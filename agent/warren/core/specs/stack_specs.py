@@ -1,14 +1,15 @@
-"""Validates a service's DNS names within its stack. `plans/services.py` calls this at apply
-time.
-"""
+"""Validates a service's names within its stack, and the cluster's settings for stacks."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from warren.model import stacks
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.imports import ImportSpec
 from warren.model.services import ServiceSpec
+from warren.model.stack_settings import STACKS_MAX, StackSettings, stack_of
 from warren.state.cluster import ClusterState
+
+_CERTIFICATE_PREFIXES = ("certificate", "wildcard")
 
 
 def check(spec: ServiceSpec, state: ClusterState) -> None:
@@ -18,9 +19,39 @@ def check(spec: ServiceSpec, state: ClusterState) -> None:
     A service that is being removed no longer holds its names.
     """
     check_aliases(spec, spec.name)
+    if state.cluster is not None and (error := _mismatch(spec, state.cluster.spec.stacks)):
+        raise InvalidInput(error, path=f"{spec.name}.stack")
     if not spec.is_job:
         for name, holder in taken_names(spec, state).items():
             raise FailedPrecondition(_conflict_message(spec, name, holder))
+
+
+def check_settings(stacks: Mapping[str, StackSettings], services: Iterable[ServiceSpec]) -> None:
+    """Raises InvalidInput unless every object would clearly be in at most one of the stacks."""
+    if len(stacks) > STACKS_MAX:
+        raise InvalidInput(f"must have at most {STACKS_MAX} stacks", path="cluster.stacks")
+    for name in stacks:
+        if other := stack_of(name.rpartition("-")[0], stacks):
+            message = f"overlaps with the stack {other}, whose names start with {other}-"
+            raise InvalidInput(message, path=f"cluster.stacks.{name}")
+        if name.partition("-")[0] in _CERTIFICATE_PREFIXES:
+            message = "would contain the secrets of the routes' certificates; choose another name"
+            raise InvalidInput(message, path=f"cluster.stacks.{name}")
+    for spec in services:
+        if error := _mismatch(spec, stacks):
+            raise InvalidInput(f"service {spec.name} {error}", path="cluster.stacks")
+
+
+def _mismatch(spec: ServiceSpec, stacks: Mapping[str, StackSettings]) -> str:
+    """Returns why the service's name and its `stack` would place it in different stacks."""
+    by_name = stack_of(spec.name, stacks)
+    if not spec.stack or spec.stack == by_name:
+        return ""
+    if by_name:
+        return f"has the stack {spec.stack}, but its name places it in the stack {by_name}"
+    if spec.stack in stacks:
+        return f"has the stack {spec.stack}, so its name must start with {spec.stack}-"
+    return ""
 
 
 def taken_names(spec: ServiceSpec | ImportSpec, state: ClusterState) -> dict[str, str]:

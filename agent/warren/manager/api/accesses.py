@@ -130,6 +130,8 @@ class AccessesApi:
             not_after = request.not_after.ToDatetime(tzinfo=UTC).replace(microsecond=0)
         check_validity(valid, not_after, now)
         configured = cluster_of(await self._context.store.barrier()).spec.stacks
+        if request.stacks and request.controls:
+            raise InvalidInput("cannot be combined with controls", path="stacks")
         access = Access(
             id="",
             name=name,

@@ -11,8 +11,15 @@ from warren.core.cluster import ca_rotation, capacity, identity_rotation, task_n
 from warren.core.cluster.failure_detector import Silence
 from warren.core.federation import credentials, link_settings
 from warren.core.images import views as image_views
-from warren.core.specs import merging, notification_specs, route_specs, service_mesh_specs
+from warren.core.specs import (
+    merging,
+    notification_specs,
+    route_specs,
+    service_mesh_specs,
+    stack_specs,
+)
 from warren.core.specs.merging import SpecEdit
+from warren.core.stacks import quotas
 from warren.core.views import object_views
 from warren.manager import receivers
 from warren.manager.api import identities
@@ -113,6 +120,7 @@ class ClusterApi:
             store=await store_view(self._context),
             state_backup=backup_settings.of_state(state, self._context.now()),
             restored_at=cluster_of(state).restored_at,
+            quotas=quotas.usages(state, view.spec.stacks),
         )
         if self._context.is_leader() and (silence := self._silence()).count:
             view = replace(view, nodes_silent=silence.count, silence=silence.summary)
@@ -155,6 +163,7 @@ class ClusterApi:
             edit = SpecEdit(before=cluster.spec, after=after, version=cluster.version)
             expected = request.expected_version or cluster.version
             put = PutClusterSpec(spec=after, expected_version=expected)
+            of_stacks = _check_stacks(state, after) if after.stacks != cluster.spec.stacks else []
             warnings: list[str] = []
 
             async def verify() -> None:
@@ -165,7 +174,7 @@ class ClusterApi:
                 command=put if edit.needed else None,
                 version=edit.version,
                 respond=lambda changed, _: warren_pb2.ApplyClusterResponse(
-                    **edit_fields(edit, changed=changed), warnings=warnings
+                    **edit_fields(edit, changed=changed), warnings=(*of_stacks, *warnings)
                 ),
                 verify=verify,
                 summary="cluster settings changed",
@@ -193,6 +202,18 @@ class ClusterApi:
             for problem in problems
             if not problem.expected and messages.accepts(state, channel, problem)
         ]
+
+
+def _check_stacks(state: ClusterState, after: ClusterSpec) -> list[str]:
+    """Validates the stacks, and returns the warnings about exceeded quotas and lost access."""
+    stack_specs.check_settings(after.stacks, (each.spec for each in state.services.values()))
+    gone = cluster_of(state).spec.stacks.keys() - after.stacks.keys()
+    lost = {
+        f"the credential of {access.name} stops working, because it is limited to the stack {name}"
+        for access in state.accesses.values()
+        for name in gone.intersection(access.stacks)
+    }
+    return [*quotas.warnings(quotas.usages(state, after.stacks)), *sorted(lost)]
 
 
 def _check_gateway_port(state: ClusterState, after: ClusterSpec) -> None:

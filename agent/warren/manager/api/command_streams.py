@@ -16,7 +16,6 @@ from typing import Any
 import grpc
 
 from warren.api import convert, status, warren_pb2
-from warren.api.methods import DEPLOYER
 from warren.core.admission import permissions
 from warren.core.jobs import one_offs
 from warren.core.placement import volume_nodes
@@ -71,7 +70,7 @@ class StreamRelays:
         if not (start.command or start.HasField("copy") or start.HasField("upload")):
             raise InvalidInput("must not be empty", path="command")
         _check_options(start)
-        if DEPLOYER in caller.roles and not start.HasField("upload"):
+        if caller.is_deployer and caller.scope is None and not start.HasField("upload"):
             await self._require_fill(start.copy, caller)
         if start.HasField("upload"):
             session = self._prepare_upload(start)

@@ -83,7 +83,7 @@ class DeclarationsApi:
         ]
         if ownership.prune_keys:
             request = await _with_resets(request, await writes.state_for(self._context, options))
-        parts = await self._read_parts(request)
+        parts = await self._read_parts(request, caller)
         keys = [ObjectKey(kind=part.kind, name=part.name) for part in parts]
         _check_unique(keys)
         owners.check(ownership, keys)
@@ -104,7 +104,7 @@ class DeclarationsApi:
         return await self._to_response(result)
 
     async def _read_parts(
-        self, request: warren_pb2.ApplyDeclarationRequest
+        self, request: warren_pb2.ApplyDeclarationRequest, caller: ApiCaller
     ) -> list[DeclarationPart]:
         """Returns the request's parts, with dependencies before their dependents."""
         for each in request.nodes:
@@ -115,7 +115,7 @@ class DeclarationsApi:
             if requests and hasattr(api, "prepare"):
                 await api.prepare(requests)
             if kind is ObjectKind.SERVICE:
-                deciders = await _service_deciders(api, request)
+                deciders = await _service_deciders(api, request, caller)
             else:
                 deciders = await map_sliced(api.decider, requests)
             for each, decide in zip(requests, deciders, strict=True):
@@ -274,13 +274,13 @@ def _name(kind: ObjectKind, request: Any) -> str:
 
 
 async def _service_deciders(
-    api: ServicesApi, request: warren_pb2.ApplyDeclarationRequest
+    api: ServicesApi, request: warren_pb2.ApplyDeclarationRequest, caller: ApiCaller
 ) -> Sequence[Decide[Any]]:
     """Prepares the services concurrently, because each may query a registry."""
     secrets = {each.spec.name: each.value for each in request.secrets if each.HasField("value")}
     routed = {each.spec.service for each in request.routes}
     return await fan_out.gather(
-        lambda each: api.decider(each, secrets, routed, is_declared=True), request.services
+        lambda each: api.decider(each, caller, secrets, routed, is_declared=True), request.services
     )
 
 

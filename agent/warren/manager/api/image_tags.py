@@ -5,6 +5,7 @@ from dataclasses import replace
 from warren.api import convert, warren_pb2
 from warren.core.images import tags
 from warren.core.specs.image_metadata import ImageInspection
+from warren.manager import authorization
 from warren.manager.api import writes
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
@@ -44,7 +45,7 @@ class ImageTagsApi:
             raise InvalidInput(f"must be at most {_NAME_LENGTH_MAX} characters", path="image")
         state = await self._context.store.barrier()
         self._context.store.require_support(PutImageTag)
-        found = await self._resolve(state, request)
+        found = await self._resolve(state, request, caller)
         known = state.image_tags.get(image_tags.key(request.stack, request.image))
         is_new = known is None or (known.digest, known.settings) != (found.digest, found.settings)
         is_recordable = not found.pushed and (found.digest or found.settings)
@@ -61,7 +62,7 @@ class ImageTagsApi:
         return response
 
     async def _resolve(
-        self, state: ClusterState, request: warren_pb2.ResolveImageRequest
+        self, state: ClusterState, request: warren_pb2.ResolveImageRequest, caller: ApiCaller
     ) -> ResolvedImage:
         if pushed := images.find(state, request.image):
             return ResolvedImage(settings=pushed.settings, pushed=True)
@@ -72,7 +73,7 @@ class ImageTagsApi:
         kept = replace(kept, previous=previous)
         if kept.digest and kept.settings is not None and not request.pull:
             return kept
-        found = await self._inspect(state, request, request.image)
+        found = await self._inspect(state, request, request.image, caller)
         digest = found.findings.digest if found.findings else None
         if digest == "" and not kept.digest:
             # An imported image has no digest. Its record serves when a node without it is asked.
@@ -81,7 +82,7 @@ class ImageTagsApi:
             if not previous:
                 return replace(kept, problem="its tasks may run different versions of it")
             tag = request.image.partition("@")[0]
-            found = await self._inspect(state, request, f"{tag}@{previous}")
+            found = await self._inspect(state, request, f"{tag}@{previous}", caller)
         if found.findings is None or not found.findings.digest:
             return replace(kept, problem=found.problem)
         if found.findings.settings is None and found.findings.digest == kept.digest:
@@ -89,11 +90,17 @@ class ImageTagsApi:
         return replace(kept, digest=found.findings.digest, settings=found.findings.settings)
 
     async def _inspect(
-        self, state: ClusterState, request: warren_pb2.ResolveImageRequest, image: str
+        self,
+        state: ClusterState,
+        request: warren_pb2.ResolveImageRequest,
+        image: str,
+        caller: ApiCaller,
     ) -> ImageInspection:
         template = TaskTemplate(image=image, registry_secret=request.registry_secret)
         pending = {request.registry_secret: request.secret_value} if request.secret_value else {}
         try:
+            if not pending:
+                authorization.require_registry_access(caller, state, template, request.stack)
             auth = self._decryptor.credentials(state, template, pending)
         except WarrenError as error:
             return ImageInspection(problem=str(error))

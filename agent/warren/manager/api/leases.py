@@ -9,7 +9,6 @@ from dataclasses import replace
 from datetime import timedelta
 
 from warren.api import convert, warren_pb2
-from warren.api.methods import DEPLOYER
 from warren.manager.api import writes
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
@@ -105,7 +104,7 @@ class LeasesApi:
 
 
 def _require_permission(name: str, caller: ApiCaller) -> None:
-    if name == MAINTENANCE and DEPLOYER in caller.roles:
+    if name == MAINTENANCE and caller.is_deployer:
         raise PermissionDenied(f"{caller.name} is a deployer, and cannot use the lease {name}")
 
 

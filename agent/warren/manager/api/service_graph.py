@@ -36,7 +36,13 @@ class ServiceGraphApi:
     ) -> warren_pb2.ServiceGraph:
         """Returns the service graph. A node that does not respond is listed as a problem."""
         window, services = _window(request), frozenset(request.services)
+        graph, slicer = warren_pb2.ServiceGraph(), TimeSlicer()
+        graph.window.FromTimedelta(window)
         state = await self._context.read(stale=False)
+        if caller.scope is not None and not services:
+            services = frozenset(filter(caller.scope.owns, state.services))
+            if not services:
+                return graph
         asked = service_graph.proxied_tasks(state, services)
         by_node = defaultdict(set)
         for task in asked:
@@ -47,8 +53,6 @@ class ServiceGraphApi:
         responses = await fan_out.gather(
             lambda node: self._query(node, by_node[node.id], window), nodes, concurrency=len(nodes)
         )
-        graph, slicer = warren_pb2.ServiceGraph(), TimeSlicer()
-        graph.window.FromTimedelta(window)
         measured: dict[str, NodeCalls] = {}
         for node, response in zip(nodes, responses, strict=True):
             if isinstance(response, str):

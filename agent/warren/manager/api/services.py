@@ -33,7 +33,7 @@ from warren.core.specs.merging import SpecEdit
 from warren.core.views import object_views
 from warren.core.views import routes as route_views
 from warren.core.volumes import left_volumes
-from warren.manager import planning, time_slices
+from warren.manager import authorization, planning, time_slices
 from warren.manager.api import pages, route_certificates, service_checks, watches
 from warren.manager.api.writes import Decide, WriteIntent, WriteOptions, execute_write, transaction
 from warren.manager.authorization import ApiCaller
@@ -105,12 +105,13 @@ class ServicesApi:
     async def apply_service(
         self, request: warren_pb2.ApplyServiceRequest, caller: ApiCaller
     ) -> warren_pb2.ServiceApplied:
-        options, decide = WriteOptions.of(request, caller), await self.decider(request)
+        options, decide = WriteOptions.of(request, caller), await self.decider(request, caller)
         return await self.to_response(await execute_write(self._context, options, decide))
 
     async def decider(
         self,
         request: warren_pb2.ApplyServiceRequest,
+        caller: ApiCaller,
         secrets: Mapping[str, bytes] = NO_SECRETS,
         routed: Collection[str] = (),
         *,
@@ -123,7 +124,7 @@ class ServicesApi:
         calls between its services itself, on its result.
         """
         given = convert.from_message(request.spec, ServiceSpec)
-        inspected = await self._inspect_images(given, request.fields, secrets)
+        inspected = await self._inspect_images(given, request.fields, secrets, caller)
         planned_services = [convert.from_message(each, ServiceSpec) for each in request.foreseen]
         override = update_overrides.decode(request.update_override, given.name)
 
@@ -182,7 +183,11 @@ class ServicesApi:
         return self._context.store.knows(_PINS_SINCE) and tags.pins_running_image(state, spec)
 
     async def _inspect_images(
-        self, given: ServiceSpec, fields: Sequence[str], secrets: Mapping[str, bytes]
+        self,
+        given: ServiceSpec,
+        fields: Sequence[str],
+        secrets: Mapping[str, bytes],
+        caller: ApiCaller,
     ) -> Mapping[str, ImageInspection]:
         """Inspects the image of each container, by name. Invalid requests are rejected later."""
         state = self._context.store.state
@@ -197,12 +202,16 @@ class ServicesApi:
         known = containers.by_name(before) if before is not None else {}
         if len(views) > 1 + SIDECARS_MAX:
             return {}
-        calls = [self._inspect_image(known.get(name), v, secrets) for name, v in views.items()]
+        calls = [self._inspect_image(known.get(n), v, secrets, caller) for n, v in views.items()]
         found = await asyncio.gather(*calls) if len(calls) > 1 else [await calls[0]]
         return dict(zip(views, found, strict=True))
 
     async def _inspect_image(
-        self, before: ServiceSpec | None, spec: ServiceSpec, secrets: Mapping[str, bytes]
+        self,
+        before: ServiceSpec | None,
+        spec: ServiceSpec,
+        secrets: Mapping[str, bytes],
+        caller: ApiCaller,
     ) -> ImageInspection:
         """Inspects one container's image in its registry if needed."""
         if (
@@ -212,7 +221,10 @@ class ServicesApi:
         ):
             return image_metadata.NOT_INSPECTED
         try:
-            auth = self._decryptor.credentials(self._context.store.state, spec, secrets)
+            state = self._context.store.state
+            if spec.registry_secret not in secrets:
+                authorization.require_registry_access(caller, state, spec, spec.name)
+            auth = self._decryptor.credentials(state, spec, secrets)
         except WarrenError as error:
             return ImageInspection(problem=str(error))
         needed = image_metadata.must_resolve(spec)
@@ -333,7 +345,7 @@ class ServicesApi:
         progress = self._convergence.progress(state) if self._convergence is not None else None
         state, slicer = time_slices.detached(state), time_slices.TimeSlicer()
         names, token = pages.select(
-            state.services,
+            filter(caller.scope.owns, state.services) if caller.scope else state.services,
             request.page_size,
             request.page_token,
             lambda name: 0 if request.summary else len(state.tasks_of(name)),

@@ -31,6 +31,8 @@ from warren.core.admission.findings import Finding, Warnings
 from warren.core.declarations import claims
 from warren.core.plans import discards
 from warren.core.specs.merging import SpecEdit
+from warren.core.stacks import quotas
+from warren.core.stacks import writes as stack_writes
 from warren.manager import log_entries
 from warren.manager.admission import Admission, WebhooksPending
 from warren.manager.authorization import ApiCaller
@@ -192,7 +194,7 @@ async def execute_write(
     """
     if options.caller.guard is not None:
         decide = options.caller.guard(decide)
-    role = DEPLOYER if DEPLOYER in options.caller.roles else OPERATOR
+    role = DEPLOYER if options.caller.is_deployer else OPERATOR
     admission = Admission(options.caller.name, role)
     write = _Write(context=context, options=options, decide=decide, admission=admission)
     for remaining in reversed(range(ATTEMPTS + 1)):
@@ -284,10 +286,13 @@ async def _decide_on(write: _Write[A], state: ClusterState) -> WriteIntent[A]:
         context.store.require_support(_as_committed(context, command))
         log_entries.require_fits(command)
         write.discarded = discards.of_command(state, command)
-        if DEPLOYER in options.caller.roles:
+        if options.caller.scope is not None:
+            stack_writes.check(state, command, options.caller.scope)
+        if options.caller.is_deployer:
             checked = permissions.without_rules(command) if options.tries_policies else command
             permissions.check_deployer(context.store.state, checked, options.caller.name)
         if earlier is None:
+            quotas.check(state, command)
             await intent.verify()
         if subjects.is_evaluated(command):
             found = await write.admission.evaluate(state, command, webhooks=earlier is None)

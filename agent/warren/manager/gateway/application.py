@@ -12,6 +12,7 @@ from starlette.routing import BaseRoute, Route
 from starlette.types import ASGIApp
 
 from warren.api import methods
+from warren.manager import authorization
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.gateway import (
@@ -66,7 +67,7 @@ def create_app(
         caller = authenticator.verified(await authenticator.of(request))
         method, service = methods.control("Events"), request.query_params.get("service", "")
         router.local_state(method, caller)
-        frames = feed.frames(_last_event(request), service)
+        frames = feed.frames(_last_event(request), service, caller.scope)
         return streams.events(router.open_calls.stream(method, caller, frames))
 
     routes = [
@@ -233,8 +234,9 @@ class _Sessions:
             "methods": [
                 method.name
                 for method in methods.METHODS
-                if method.service == "Control" and method.callers & caller.roles
+                if method.service == "Control" and authorization.may_use(caller, method)
             ],
+            "stacks": list(caller.scope.stacks) if caller.scope is not None else [],
             "until": units.format_time(login.until) if login is not None else None,
             "cluster": cluster.spec.name,
             "manager": self._context.membership.name,

@@ -8,12 +8,13 @@ manager receives what it missed. A client that has missed too much is told to re
 import asyncio
 from collections import deque
 from collections.abc import AsyncGenerator, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import islice
 from typing import Any
 
 from warren.core.placement import rankings
+from warren.core.stacks.scopes import StackScope
 from warren.manager.context import ManagerContext
 from warren.manager.gateway import streams, used_features
 from warren.model import kinds
@@ -85,7 +86,9 @@ class ChangeFeed:
         )
         self._newest.set(self._newest.value + 1)
 
-    async def frames(self, after: int | None, service: str = "") -> AsyncGenerator[bytes, None]:
+    async def frames(
+        self, after: int | None, service: str = "", scope: StackScope | None = None
+    ) -> AsyncGenerator[bytes, None]:
         """Yields server-sent events for one client.
 
         `after` is the last index that the client received. `service` limits events to one service.
@@ -107,7 +110,7 @@ class ChangeFeed:
                 yield streams.event("reset", {"index": index}, index)
             else:
                 for batch in _batches(list(islice(reversed(self._transitions), missed))[::-1]):
-                    yield b"".join([_encode(transition, service) for transition in batch])
+                    yield b"".join([_encode(each, service, scope) for each in batch])
             number = newest
             if missed:
                 await asyncio.sleep(BATCH_INTERVAL)
@@ -129,10 +132,25 @@ def _batches(transitions: list[Transition]) -> Iterator[list[Transition]]:
     return (transitions[at : at + BATCH_MAX] for at in range(0, len(transitions), BATCH_MAX))
 
 
-def _encode(transition: Transition, service: str) -> bytes:
+def _encode(transition: Transition, service: str, scope: StackScope | None) -> bytes:
     """Encodes a transition. Only its last frame has the ID, so a partial one is resent in full."""
+    if scope is not None:
+        transition = _within(transition, scope)
     events = (frame for of, frame in transition.frames if not service or of == service)
     return b"".join((*events, transition.last_frame))
+
+
+def _within(transition: Transition, scope: StackScope) -> Transition:
+    """Returns the part of a transition that concerns the nodes, or the objects of these stacks."""
+    changed = {
+        kind: names if names is True or kind == "nodes" else list(filter(scope.owns, names))
+        for kind, names in transition.changed.items()
+    }
+    return replace(
+        transition,
+        events=tuple(each for each in transition.events if scope.owns(each.service)),
+        changed={kind: names for kind, names in changed.items() if names},
+    )
 
 
 def _changed(before: ClusterState, after: ClusterState) -> dict[str, Any]:

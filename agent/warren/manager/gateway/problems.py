@@ -18,7 +18,7 @@ from warren.core.problems import report
 from warren.core.problems.control_plane import ManagerFacts
 from warren.core.problems.problem import Problem, Severity
 from warren.manager import problem_facts, time_slices
-from warren.manager.authorization import ApiCaller
+from warren.manager.authorization import ROOT
 from warren.manager.gateway import lists
 from warren.manager.gateway.error_responses import json_response
 from warren.manager.gateway.rest import RestHandlers
@@ -32,8 +32,7 @@ PAUSE_FACTOR, PAUSE_MAX = 3, 1.0
 
 Without it, many open tabs would keep a manager busy for as long as tasks change.
 """
-_PERMISSION = methods.control("ListAccesses")
-"""The method with the fewest callers among those whose responses the list draws on."""
+_PERMISSION = methods.control("ListProblems")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,10 +61,12 @@ class ProblemList:
         """Returns a page of problems, and the unfiltered counts by severity and by kind."""
         caller = await self._calls.callers.of(request)
         query = lists.parse_query(request.query_params, ("stale",))
-        state = await self._calls.router.read(_PERMISSION, caller, stale=True)
+        scope = (await self._calls.router.authorize(_PERMISSION, caller)).scope
         async with self._computing:
-            self._latest = await self._result(state.index, caller)
+            self._latest = await self._result(self._context.store.state.index)
             problems = self._latest.problems
+        if scope is not None:
+            problems = tuple(e for e in problems if scope.owns_problem(e.kind.value, e.name))
         severities = Counter(each.severity for each in problems)
         return json_response(
             {
@@ -75,7 +76,7 @@ class ProblemList:
             }
         )
 
-    async def _result(self, index: int, caller: ApiCaller) -> _Result:
+    async def _result(self, index: int) -> _Result:
         """Returns a result for this index or a later one."""
         context, latest, log = self._context, self._latest, self._context.store.status
         status = (log.leader, log.reachable, log.trouble)
@@ -84,7 +85,7 @@ class ProblemList:
             or latest.status != status
             or time.monotonic() - latest.facts_at > MAX_AGE
         ):
-            facts = await problem_facts.gather(context, self._calls.router.handle, caller)
+            facts = await problem_facts.gather(context, self._calls.router.handle, ROOT)
             facts_at = time.monotonic()
         elif latest.index < index:
             facts, facts_at = latest.facts, latest.facts_at

@@ -7,8 +7,8 @@ import logging
 from collections.abc import Awaitable, Callable
 from typing import NoReturn
 
-from warren.api.methods import NODES, PEER, Method
-from warren.manager import authorization
+from warren.api.methods import NODES, PEER, PLANNER, Method
+from warren.manager import authorization, request_rules
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.model.errors import PermissionDenied, Unauthenticated, Unavailable
@@ -62,11 +62,28 @@ class Authorizer:
         except (PermissionDenied, Unauthenticated) as error:
             _reject(method, caller, error)
 
+    def check_request(self, method: Method, request: object, caller: ApiCaller) -> None:
+        """Raises PermissionDenied if a planner or a limited credential must not send the request.
+
+        The caller is the one that `authorize` has returned.
+        """
+        try:
+            if PLANNER in caller.roles:
+                request_rules.check_plan(method, request, caller.name)
+            if caller.scope is not None:
+                state = self._context.store.state
+                request_rules.check_request(method, request, caller.scope, state)
+        except PermissionDenied as error:
+            _reject(method, caller, error)
+
     def state_for(self, method: Method, caller: ApiCaller) -> ClusterState:
-        """Returns the local state, or raises the reason why it does not allow the call."""
+        """Returns the part of the local state that the caller may see.
+
+        Raises the reason why the state does not allow the call.
+        """
         state = self._context.store.state
-        authorization.authorized(method, caller, state, self._context.now())
-        return state
+        scope = authorization.authorized(method, caller, state, self._context.now()).scope
+        return state if scope is None else scope.visible_state(state)
 
 
 def _reject(method: Method, caller: ApiCaller, error: Exception, address: str = "") -> NoReturn:

@@ -21,7 +21,7 @@ from google.protobuf.message import Message
 
 from warren.api import context_fingerprint, convert, methods, request_versions, status, warren_pb2
 from warren.api.methods import Method
-from warren.manager import authorization
+from warren.manager import authorization, request_rules
 from warren.manager.authorization import ROOT, ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.rpc import retry_policy
@@ -31,7 +31,7 @@ from warren.manager.rpc.authorizer import Authorizer
 from warren.manager.rpc.call_results import CallResults
 from warren.manager.rpc.forwarding import Forwarder
 from warren.manager.rpc.open_calls import OpenCalls
-from warren.model.errors import LeaderMoved, OutcomeUnknown, Unavailable, WarrenError
+from warren.model.errors import LeaderMoved, NotFound, OutcomeUnknown, Unavailable, WarrenError
 from warren.model.records import replace
 from warren.model.views import ClusterView
 from warren.state.cluster import ClusterState
@@ -98,10 +98,13 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         """Returns the gRPC handler for a call."""
         return self._grpc_handlers.get(handler_call_details.method)
 
-    async def authorize(self, method: Method, caller: ApiCaller) -> None:
-        """Raises PermissionDenied if the caller may not call `method`, whatever the request."""
+    async def authorize(self, method: Method, caller: ApiCaller) -> ApiCaller:
+        """Returns the caller with its current roles and stacks.
+
+        Raises PermissionDenied if it may not call `method`, whatever the request.
+        """
         self._authorizer.precheck(method, caller)
-        await self._authorizer.authorize(method, caller)
+        return await self._authorizer.authorize(method, caller)
 
     async def handle(self, method: Method, data: bytes, caller: ApiCaller, timeout: float) -> bytes:
         """Handles a unary call from an authenticated caller that did not arrive over gRPC.
@@ -138,7 +141,7 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         return self.local_state(method, caller)
 
     def local_state(self, method: Method, caller: ApiCaller) -> ClusterState:
-        """Returns the local, possibly stale, state if it allows the caller to call `method`."""
+        """Returns what the caller may see of the local state, if it may call `method`."""
         return self._authorizer.state_for(method, caller)
 
     async def _catch_up(self) -> ClusterState:
@@ -275,13 +278,37 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
     async def _handle_locally(self, handler: RpcHandler, data: bytes, caller: ApiCaller) -> bytes:
         caller = await self._authorizer.authorize(handler.method, caller)
         if not handler.method.changes:
-            return await _handle(handler, data, caller)
+            return await self._handle(handler, data, caller)
         with self._context.write_coalescer.writing():
             if not handler.method.repeatable:
-                return await _handle(handler, data, caller)
+                return await self._handle(handler, data, caller)
             # The client chooses the call ID, so the ID alone must not reveal a result.
             key = handler.method, caller.name, caller.access, caller.call, sha256(data).digest()
-            return await self._results.once(key, partial(_handle, handler, data, caller))
+            return await self._results.once(key, partial(self._handle, handler, data, caller))
+
+    async def _handle(self, handler: RpcHandler, data: bytes, caller: ApiCaller) -> bytes:
+        assert handler.unary is not None
+        response = await handler.unary(self._request(handler, data, caller), caller)
+        if not _filter(handler, response, caller):
+            raise NotFound(f"{handler.method.name} found nothing in the stacks of {caller.name}")
+        return response.SerializeToString()
+
+    def _request(self, handler: RpcHandler, data: bytes, caller: ApiCaller) -> Message:
+        """Parses a request, and raises PermissionDenied if the caller must not send it."""
+        request = handler.request.FromString(data)
+        self._authorizer.check_request(handler.method, request, caller)
+        return request
+
+    async def _checked(
+        self, handler: RpcHandler, requests: AsyncIterator[bytes], caller: ApiCaller
+    ) -> AsyncIterator[bytes]:
+        """Passes on the messages of a bidirectional stream, whose first one names the target."""
+        is_first = True
+        async for data in requests:
+            if is_first:
+                self._request(handler, data, caller)
+                is_first = False
+            yield data
 
     def _streaming(self, handler: RpcHandler) -> Any:
         async def serve(data: bytes, context: Context) -> AsyncIterator[bytes]:
@@ -326,11 +353,12 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
     async def _stream_locally(self, call: "_Call") -> AsyncGenerator[bytes, None]:
         assert call.handler.stream is not None
         caller = await self._authorizer.authorize(call.handler.method, call.caller)
-        messages = call.handler.stream(call.handler.request.FromString(call.data), caller)
+        messages = call.handler.stream(self._request(call.handler, call.data, caller), caller)
         try:
             async with aclosing(messages):
                 async for message in messages:
-                    yield message.SerializeToString()
+                    if _filter(call.handler, message, caller):
+                        yield message.SerializeToString()
         except WarrenError as error:
             raise retry_policy.client_error(error, is_leader=self._context.is_leader()) from error
 
@@ -368,6 +396,8 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
             caller = await self._authorizer.authorize(handler.method, caller)
             if context is not None:
                 await context.send_initial_metadata(((status.SESSION_KEY, "open"),))
+            if caller.scope is not None:
+                requests = self._checked(handler, requests, caller)
             messages = handler.duplex(requests, caller)
         async with aclosing(messages):
             async for message in messages:
@@ -454,9 +484,10 @@ class _Call:
     """Returns the seconds until the client's deadline, or None if there is none."""
 
 
-async def _handle(handler: RpcHandler, data: bytes, caller: ApiCaller) -> bytes:
-    assert handler.unary is not None
-    return (await handler.unary(handler.request.FromString(data), caller)).SerializeToString()
+def _filter(handler: RpcHandler, response: Message, caller: ApiCaller) -> bool:
+    """Removes what the caller must not see from a response. Returns False if nothing is left."""
+    scope = caller.scope
+    return scope is None or request_rules.filter_response(handler.method, response, scope)
 
 
 async def abort_with_error(

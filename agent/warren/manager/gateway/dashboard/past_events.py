@@ -27,8 +27,8 @@ def route(context: ManagerContext, router: Router, events: EventLog) -> Route:
     async def handle(request: Request) -> Response:
         caller = await authenticator.of(request)
         query = lists.parse_query(request.query_params)
-        await router.authorize(methods.control("Events"), caller)
-        found = [entry.event for entry in events.after(0)]
+        scope = (await router.authorize(methods.control("Events"), caller)).scope
+        found = [e.event for e in events.after(0) if scope is None or scope.owns(e.event.service)]
         return json_response(await lists.page_of(found[::-1], query, _event))
 
     return Route(PATH, handle, methods=["GET"])

@@ -49,7 +49,8 @@ GROUPS: dict[str, tuple[View, ...]] = {
         View("/certificates", "certificates.js", "Certificates", "Certificates",
              "ListCertificates", feature="certificates"),
         View("/traffic", "traffic.js", "Traffic", "Traffic", feature="traffic"),
-        View("/federation", "federation.js", "Federation", "Federation", feature="federation"),
+        View("/federation", "federation.js", "Federation", "Federation", "ListPeerings",
+             feature="federation"),
     ),
     "Data": (
         View("/volumes", "volumes.js", "Volumes", "Volumes", feature="volumes"),
@@ -63,7 +64,7 @@ GROUPS: dict[str, tuple[View, ...]] = {
     "Cluster": (
         View("/nodes", "nodes.js", "Nodes", "Nodes"),
         View("/nodes/{name}", "node.js", "Node"),
-        View("/cluster", "cluster.js", "Cluster", "Control plane"),
+        View("/cluster", "cluster.js", "Cluster", "Control plane", "GetStore"),
         View("/events", "events.js", "EventsView", "Events"),
     ),
     "Security": (
