@@ -459,6 +459,7 @@ Constraint = (
     | Signal
     | Capability
     | Sysctl
+    | PortRange
     | WebHost
     | Domain
     | WebPath

@@ -377,7 +377,10 @@ def _codec(hint: Any) -> tuple[Reader, Writer]:
         return _list(*_codec(get_args(hint)[0]))
     if origin is Mapping:
         key, item = get_args(hint)
-        return _map(_codec(key)[0], *_codec(item))
+        read, write = _codec(item)
+        if is_dataclass(item):  # In YAML, an entry without keys is null.
+            return _map(_codec(key)[0], lambda v, path: read({} if v is None else v, path), write)
+        return _map(_codec(key)[0], read, write)
     if isinstance(hint, NewType):
         return _NEW_TYPES[hint]
     if isinstance(hint, type) and issubclass(hint, Enum):

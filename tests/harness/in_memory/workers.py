@@ -65,6 +65,8 @@ class Hosts:
     """The registry's metadata for each image. Other images count as imported."""
     image_errors: dict[str, str] = field(default_factory=dict)
     """The error with which every pull and inspection of an image fails, by image."""
+    registry_passwords: list[str] = field(default_factory=list)
+    """The passwords with which images were inspected."""
     slow_images: set[str] = field(default_factory=set)
     """The images whose pre-pull never ends."""
     prepulled: list[tuple[str, str]] = field(default_factory=list)
@@ -318,6 +320,7 @@ class SimulatedWorker:
                 images = convert.to_message(self._images(request))
                 return "images", warren_pb2.ImagesAnswer(images=images)
             case "examine_image":
+                self._hosts.registry_passwords.extend(filter(None, [request.auth.password]))
                 return "image_examined", self._examine(request.image)
             case "measure_usage":
                 scripted = self._hosts.usages.get(self._node.id)

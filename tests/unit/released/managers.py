@@ -80,7 +80,7 @@ def running(release: str, directory: Path) -> Iterator[ReleasedManager]:
     endpoint = f"unix:{directory}/run_dir/warren.sock"
     with subprocess.Popen(command, cwd=directory) as process:
         try:
-            wait_until(lambda: _leads(process, endpoint), "the manager leads", 120)
+            wait_until(lambda: leads(process, endpoint), "the manager leads", 120)
             with connect(endpoints=[endpoint], timeout=60) as client:
                 schema = (directory / "schema").read_bytes()
                 yield ReleasedManager(
@@ -93,7 +93,7 @@ def running(release: str, directory: Path) -> Iterator[ReleasedManager]:
             process.kill()
 
 
-def _leads(process: "subprocess.Popen[bytes]", endpoint: str) -> bool:
+def leads(process: "subprocess.Popen[bytes]", endpoint: str) -> bool:
     assert process.poll() is None, "the manager has exited"
     try:
         with connect(endpoints=[endpoint]) as client:

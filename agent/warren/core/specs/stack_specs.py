@@ -39,7 +39,7 @@ def check_settings(stacks: Mapping[str, StackSettings], services: Iterable[Servi
             raise InvalidInput(message, path=f"cluster.stacks.{name}")
     for spec in services:
         if error := _mismatch(spec, stacks):
-            raise InvalidInput(f"service {spec.name} {error}", path="cluster.stacks")
+            raise InvalidInput(f"{spec.name}.stack {error}", path="cluster.stacks")
 
 
 def _mismatch(spec: ServiceSpec, stacks: Mapping[str, StackSettings]) -> str:
@@ -48,9 +48,9 @@ def _mismatch(spec: ServiceSpec, stacks: Mapping[str, StackSettings]) -> str:
     if not spec.stack or spec.stack == by_name:
         return ""
     if by_name:
-        return f"has the stack {spec.stack}, but its name places it in the stack {by_name}"
+        return f"is {spec.stack}, but the name places the service in the stack {by_name}"
     if spec.stack in stacks:
-        return f"has the stack {spec.stack}, so its name must start with {spec.stack}-"
+        return f"is {spec.stack}, so the name must start with {spec.stack}-"
     return ""
 
 

@@ -80,7 +80,8 @@ class Grants:
             shared, name = tuple(map(pushed_repository, shared)), pushed_repository(name)
         first = image_owner(name) if noun == "image" else name
         if name and name not in shared and not contains(self.stack, first):
-            yield f"use {noun} {name}, which is not in the stack {self.stack} or shared with it"
+            what = f"{noun.replace('_', ' ')} {name}"
+            yield f"use {what}, which is not in the stack {self.stack} or shared with it"
 
     def _of_service(self, spec: ServiceSpec) -> Iterator[str]:
         yield from self.of_template(spec)

@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any
 
 from warren.api import convert, warren_pb2
+from warren.api.methods import PLANNER
 from warren.core.base import redaction
 from warren.core.certificates import views as certificate_views
 from warren.core.declarations import handovers
@@ -125,6 +126,13 @@ class ServicesApi:
         """
         given = convert.from_message(request.spec, ServiceSpec)
         inspected = await self._inspect_images(given, request.fields, secrets, caller)
+        uninspected = [
+            f"{given.name}: the plan lacks the image's metadata: {each.problem}"
+            for each in inspected.values()
+            if PLANNER in caller.roles
+            and not each.findings
+            and each != image_metadata.NOT_INSPECTED
+        ]
         planned_services = [convert.from_message(each, ServiceSpec) for each in request.foreseen]
         override = update_overrides.decode(request.update_override, given.name)
 
@@ -165,6 +173,7 @@ class ServicesApi:
                 missing += service_mesh.check_service(seen, after, now, foresee=foresee)
             warnings = (
                 *missing,
+                *uninspected,
                 *pushed_specs.warnings(state, after, before),
                 *image_metadata.all_warnings(after, found),
                 *image_volume_specs.notes(before, after),

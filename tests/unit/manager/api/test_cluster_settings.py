@@ -46,6 +46,7 @@ CHANGED: dict[str, Any] = {
     "acme.wildcards": ["*.apps.corp.example"],
     "acme.profile": "shortlived",
     "notifications.delay": "2m",
+    "stacks": {"shop": {"hosts": ["shop.example"], "quota": {"memory": "1GiB"}}},
     "trusted_proxies": ["192.0.2.0/24"],
     "ingress.proxy_protocol_from": ["2001:db8::/32"],
     "ingress.health_path": "/edge-health",

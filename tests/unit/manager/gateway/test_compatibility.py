@@ -13,6 +13,9 @@ OVERRIDDEN = {"name": "web", "image": "nginx:1", "update_override": {"strategy":
 REQUESTS: list[tuple[str, dict[str, Any]]] = [
     *(("/declaration", {name: items}) for name, items in SECTIONS.items()),
     ("/declaration", {"imports": [{"name": "db", "from": "west"}]}),
+    ("/declaration", {"cluster": {"stacks": {"shop": {}}}}),
+    ("/tokens", {"role": "viewer", "stacks": ["shop"]}),
+    ("/tokens", {"role": "planner"}),
     ("/declaration", {"owner": "shop", "prune_keys": True}),
     ("/declaration", {"services": [{"name": "plain", "image": "nginx:1"}, RANKED]}),
     ("/declaration", {"services": [OVERRIDDEN]}),
@@ -65,16 +68,16 @@ async def test_a_put_resets_only_the_fields_that_an_older_leader_has(
 ) -> None:
     masks = []
 
-    handle = router._handle
+    handle = router.Router._handle
 
-    async def record(handler, data, caller) -> bytes:
+    async def record(self, handler, data, caller) -> bytes:
         if not handler.method.changes:
-            return await handle(handler, data, caller)
+            return await handle(self, handler, data, caller)
         request = handler.request.FromString(data)
         masks.append((newer in request.fields, older in request.fields))
         raise FailedPrecondition("recorded")
 
-    monkeypatch.setattr(router, "_handle", record)
+    monkeypatch.setattr(router.Router, "_handle", record)
 
     await site.ask("PUT", path, body)
     site.manager.log.known_version = 5
