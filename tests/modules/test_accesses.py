@@ -159,3 +159,26 @@ def test_check_mode_refuses_what_the_real_run_refuses(
     ben = {"name": "ben", "file": str(tmp_path / "ben.yml"), **options}
 
     assert message in call(task("warren_access", ben, check=check)).result["msg"]
+
+
+def test_limiting_a_credential_to_stacks_lists_their_objects_and_revokes_the_wider_one(
+    call: Call, manager: InMemoryManager, tmp_path: Path
+) -> None:
+    wide = {"name": "ci", "role": "deployer", "file": str(tmp_path / "ci")}
+    limited, stacks = {**wide, "stacks": ["shop"]}, {"stacks": {"shop": None}}
+
+    _, first, early, configured, unchanged, checked, second, third = call(
+        task("warren_config", {"name": "shop-settings", "content": "a"}),
+        task("warren_access", wide),
+        task("warren_access", limited, check=True),
+        task("warren_cluster", stacks),
+        task("warren_cluster", stacks),
+        task("warren_access", limited, check=True),
+        task("warren_access", limited),
+        task("warren_access", limited),
+    ).results
+
+    assert [each["changed"] for each in (configured, unchanged, second, third)] == [True, False] * 2
+    assert early["objects"] == checked["objects"] == second["objects"] == ["config shop-settings"]
+    assert checked["revoked"] == second["revoked"] == [first["access"]["id"]]
+    assert [each.stacks for each in manager.state.accesses.values()] == [("shop",)]

@@ -64,6 +64,7 @@ mtls proxy retry_budget_percent signal threads traffic_policy
 image_warnings pushed
 channels heartbeat_secret notifications open_alerts receivers receives severity stacks
 identity_lifetime identity_warnings
+backup_targets max_priority published_ports quota quotas volume_drivers
 border border_port link_network
 keepalive_peers public_address
 autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended

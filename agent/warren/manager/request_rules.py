@@ -145,7 +145,7 @@ def _owned(path: str, noun: str = "") -> Visible:
 
 
 def _names_only(*_: object) -> None:
-    """Accepts a request that names nothing, because the handler then limits it."""
+    """Accepts a request that names nothing, because it then shows only nodes or its own stacks."""
 
 
 def _check_declaration(scope: StackScope, _: ClusterState, request: Any) -> None:
@@ -166,7 +166,7 @@ def _check_exec(scope: StackScope, state: ClusterState, request: Any) -> None:
 
 
 def _check_stream(scope: StackScope, state: ClusterState, request: Any) -> None:
-    """Checks the first message. All such methods share a handler, which goes by this message."""
+    """Checks the first message. Several methods share a handler, which goes by this message."""
     start = request.start
     if start.copy.volume:
         key = ObjectKey(kind=ObjectKind.VOLUME, name=start.copy.volume)
@@ -223,7 +223,7 @@ def _same(rule: Rule, methods: str) -> dict[str, Rule]:
     return dict.fromkeys(methods.split(), rule)
 
 
-_CLUSTER_KEPT = frozenset(("spec", "created_at", "managers", "quotas", "restored_at"))
+_CLUSTER_KEPT = frozenset(("spec", "created_at", "managers", "quotas", "restored_at", "store"))
 _SETTINGS_KEPT = frozenset(
     "stacks ingress extra_task_networks heartbeat_interval node_down_after drain_timeout "  # noqa: SIM905
     "identity_lifetime".split()
@@ -249,11 +249,7 @@ RULES: Mapping[str, Rule] = {
     **_same(Rule(check=_check_exec), "Exec ExecAsUser"),
     **_same(
         Rule({"start.copy.volume": "volume"}, check=_check_stream),
-        "ExecStream ExecStreamAsUser Copy FillVolume UploadBlob",
-    ),
-    **_same(
-        Rule(check=lambda scope, state, request: _check_exec(scope, state, request.start)),
-        "PortForward Attach",
+        "ExecStream ExecStreamAsUser Copy FillVolume UploadBlob PortForward Attach",
     ),
     **_same(Rule({"name": "image"}), "PushImage DeletePushedImage"),
     **_same(Rule({"claim.name": "lease"}), "RenewLease ReleaseLease"),
@@ -273,7 +269,9 @@ RULES: Mapping[str, Rule] = {
         trim=lambda _, usage: usage.ClearField("requests"),
     ),
     "MeasureTraffic": Rule({"services": "service"}, check=_names_only),
-    "GetUsageHistory": Rule({noun: noun for noun in ("stack", "service", "task", "route")}),
+    "GetUsageHistory": Rule(
+        {noun: noun for noun in ("stack", "service", "task", "route")}, check=_names_only
+    ),
     "ListCertificates": Rule(
         keeps={
             "certificates": lambda scope, each: (
@@ -294,7 +292,11 @@ RULES: Mapping[str, Rule] = {
         keeps={"quotas": _owned("stack"), **_node_lists("managers.")}, trim=_trim_cluster
     ),
     "ApplyDeclaration": Rule(
-        {"owner": "owner", **{f"{kind.section}.spec.name": kind.name for kind in _WRITABLE}},
+        {
+            "owner": "owner",
+            "lease.name": "lease",
+            **{f"{kind.section}.spec.name": kind.name for kind in _WRITABLE},
+        },
         check=_check_declaration,
     ),
     "ConditionalWrite": Rule({"owner": "owner"}, check=_names_only),

@@ -9,6 +9,7 @@ from typing import Annotated
 
 from warren.model import web_addresses
 from warren.model.constraints import DNS_LABEL, ImageName, PortRange, Range, WebHost
+from warren.model.field_docs import FieldDoc
 from warren.model.pushed_images import pushed_repository
 from warren.model.records import dataclass
 from warren.model.services import Priority
@@ -16,42 +17,49 @@ from warren.model.units import Bytes
 
 STACKS_MAX = 1000
 _NAME_MAX = 64
+_Names = tuple[Annotated[str, DNS_LABEL], ...]
+_UNLIMITED = Bytes(0)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackQuota:
     """The most that the services of a stack may ask for together. Zero means no limit."""
 
-    cpus: Annotated[float, Range(0, 1_000_000)] = 0.0
-    memory: Bytes = Bytes(0)
-    tasks: Annotated[int, Range(0, 1_000_000)] = 0
+    cpus: Annotated[float, Range(0, 1_000_000), FieldDoc("sum of the tasks' CPU limits")] = 0.0
+    memory: Annotated[Bytes, FieldDoc("sum of the tasks' memory limits")] = _UNLIMITED
+    tasks: Annotated[int, Range(0, 1_000_000), FieldDoc("number of tasks")] = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SharedObjects:
     """The objects outside a stack that its services may use, but that it cannot change."""
 
-    secrets: tuple[Annotated[str, DNS_LABEL], ...] = ()
-    configs: tuple[Annotated[str, DNS_LABEL], ...] = ()
-    volumes: tuple[Annotated[str, DNS_LABEL], ...] = ()
-    services: tuple[Annotated[str, DNS_LABEL], ...] = ()
-    backup_targets: tuple[Annotated[str, DNS_LABEL], ...] = ()
-    images: tuple[Annotated[str, ImageName()], ...] = ()
-    """The repositories of pushed images."""
+    secrets: Annotated[_Names, FieldDoc("secrets of others that it may use")] = ()
+    configs: Annotated[_Names, FieldDoc("configs of others that it may use")] = ()
+    volumes: Annotated[_Names, FieldDoc("volumes of others that it may mount")] = ()
+    services: Annotated[_Names, FieldDoc("services of others for forward_auth and affinity")] = ()
+    backup_targets: Annotated[_Names, FieldDoc("backup targets that it may use")] = ()
+    images: Annotated[
+        tuple[Annotated[str, ImageName()], ...], FieldDoc("pushed images that it may run")
+    ] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StackSettings:
     """One entry of the `stacks` key of the cluster settings."""
 
-    hosts: tuple[Annotated[str, WebHost()], ...] = ()
-    """The hosts of its routes. A wildcard grants all names below its domain."""
-    published_ports: tuple[Annotated[str, PortRange()], ...] = ()
-    max_priority: Priority = Priority.NORMAL
-    volume_drivers: tuple[Annotated[str, DNS_LABEL], ...] = ()
-    """The drivers besides `local`. Their options can name any data that the driver reaches."""
-    shared: SharedObjects = SharedObjects()
-    quota: StackQuota = StackQuota()
+    hosts: Annotated[
+        tuple[Annotated[str, WebHost()], ...],
+        FieldDoc("hosts of its routes; a wildcard grants all names below its domain"),
+    ] = ()
+    published_ports: Annotated[
+        tuple[Annotated[str, PortRange()], ...],
+        FieldDoc("ports or ranges that it may publish, such as 8100-8199"),
+    ] = ()
+    max_priority: Annotated[Priority, FieldDoc("highest priority of a service")] = Priority.NORMAL
+    volume_drivers: Annotated[_Names, FieldDoc("volume drivers besides local")] = ()
+    shared: Annotated[SharedObjects, FieldDoc("objects that it may use")] = SharedObjects()
+    quota: Annotated[StackQuota, FieldDoc("most that it may ask for")] = StackQuota()
 
     def __post_init__(self) -> None:
         """Normalizes the hosts, as routes do."""

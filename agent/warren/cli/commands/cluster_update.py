@@ -1,13 +1,17 @@
 """`warren cluster update`: changes the cluster's networks, identity lifetime and ingress."""
 
 import argparse
-from typing import Any
+import sys
+from typing import TYPE_CHECKING, Any
 
 from warren.cli import common, deploy
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import field_options
 from warren.model.ingress_settings import IngressSettings
 from warren.model.manifest import parse_cluster, to_dict
+
+if TYPE_CHECKING:
+    from warren.client import Client
 
 
 def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
@@ -58,21 +62,26 @@ def update(options: Options) -> int:
     given = field_options.given_only(flags, IngressSettings)
     with common.client(options) as client:
         cluster = client.get_cluster()
-        ingress = to_dict(cluster.spec.ingress) | {k: _drop_empty(v) for k, v in given.items()}
+        ingress = to_dict(cluster.spec.ingress) | {k: drop_empty(v) for k, v in given.items()}
         settings: dict[str, Any] = {"ingress": ingress}
         if options.trusted_proxies:
-            settings["trusted_proxies"] = _drop_empty(options.trusted_proxies)
+            settings["trusted_proxies"] = drop_empty(options.trusted_proxies)
         if options.extra_task_networks:
-            settings["extra_task_networks"] = _drop_empty(options.extra_task_networks)
+            settings["extra_task_networks"] = drop_empty(options.extra_task_networks)
         if options.identity_lifetime is not None:
             settings["identity_lifetime"] = options.identity_lifetime or "0s"
         for name in ("link_network", "border_port"):
             if getattr(options, name) is not None:
                 settings[name] = getattr(options, name)
-        spec, fields = parse_cluster(settings)
-        applied = client.apply_cluster(
-            spec, fields, expected_version=cluster.version, dry_run=options.dry_run
-        )
+        return apply(options, client, settings, cluster.version)
+
+
+def apply(options: Options, client: "Client", settings: dict[str, Any], version: int) -> int:
+    """Applies the settings to this version of the cluster, and shows what has changed."""
+    spec, fields = parse_cluster(settings)
+    applied = client.apply_cluster(spec, fields, expected_version=version, dry_run=options.dry_run)
+    for warning in applied.warnings:
+        print(f"warning: {warning}", file=sys.stderr)
     if options.output != "table":
         return common.show_data(options, deploy.change_data(applied))
     print(f"{applied.after.name}: {deploy.result_status(applied)}{common.dry_run_mark(options)}")
@@ -81,7 +90,7 @@ def update(options: Options) -> int:
     return 0
 
 
-def _drop_empty(value: Any) -> Any:
+def drop_empty(value: Any) -> Any:
     """Drops empty entries from a list or mapping, so that an empty value clears the setting."""
     if isinstance(value, list):
         return [part for each in value for part in each.replace(",", " ").split()]

@@ -4,7 +4,7 @@ import argparse
 from typing import TYPE_CHECKING, Any
 
 from warren.cli import common
-from warren.cli.commands import service
+from warren.cli.commands import service, stack_settings
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import wait_options
 from warren.cli.output import listing
@@ -33,10 +33,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("stack", metavar="STACK")
     listing.add_options(parser, key="id")
     common.add_stale_option(parser)
-    summary = "list the configured stacks with their usage and quotas"
-    listing.add_options(
-        common.add_command(commands, shared, "quotas", summary, quotas), key="stack"
-    )
+    stack_settings.register(commands, shared)
     summary = "remove a stack with its services, routes, secrets and configs"
     parser = common.add_command(commands, shared, "rm", summary, rm)
     parser.add_argument("stack", metavar="STACK")
@@ -47,28 +44,6 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         "--dry-run", action="store_true", help="show what would be removed without removing it"
     )
     wait_options.add_wait_options(parser)
-
-
-def quotas(options: Options) -> int:
-    """Lists what the services of each configured stack ask for, out of its quota."""
-    from warren.model.units import format_bytes_short
-    from warren.reports import cluster_reports
-
-    with common.client(options) as client:
-        data = cluster_reports.quotas(client.get_cluster())
-    formats: dict[str, Any] = {"tasks": str, "cpus": "{:g}".format, "memory": format_bytes_short}
-
-    def share(used: float, quota: float, key: str) -> str:
-        return f"{formats[key](used)}/{formats[key](quota) if quota else '-'}"
-
-    rows = [
-        (
-            each["stack"],
-            *(share(each["used"][key], each["quota"][key], key) for key in formats),
-        )
-        for each in data
-    ]
-    return listing.show(options, data, ("STACK", "TASKS", "CPUS", "MEMORY"), rows)
 
 
 def ls(options: Options, *, with_stopped: bool = True) -> int:

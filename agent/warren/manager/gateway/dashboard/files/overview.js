@@ -1,24 +1,24 @@
 // The overview: the cluster's health, everything that needs attention, its usage and the latest events.
-import {html, useEffect, useState} from "./preact.js";
+import {html, useContext, useEffect, useState} from "./preact.js";
 import {STATUS_INTERVAL, affects, useEvents, useRead} from "./live.js";
-import {count} from "./format.js";
-import {ErrorNotice, Events, Title} from "./parts.js";
+import {count, size} from "./format.js";
+import {ErrorNotice, Events, SessionContext, Title} from "./parts.js";
 import {Section} from "./lists.js";
 import {Health, Problems, useProblems} from "./problems.js";
 
 const EVENT_ROWS = 15;
 
 export function Overview() {
-  const problems = useProblems();
+  const problems = useProblems(), {stacks} = useContext(SessionContext);
   const affectsSummary = change => ["services", "nodes", "cluster"].some(kind => affects(change, kind));
   const cluster = useRead("/cluster?stale=true", affectsSummary, STATUS_INTERVAL);
   const hasLoaded = Boolean(problems.data || problems.error);
   return html`
     <${Title} of="Overview">${problems.data && html`<${Health} ...${problems} />`}<//>
-    ${cluster.data && html`<${Summary} cluster=${cluster.data} />`}
+    ${cluster.data && html`<${stacks.length ? Quotas : Summary} cluster=${cluster.data} />`}
     <${ErrorNotice} error=${problems.error || cluster.error} data=${problems.data} />
     ${problems.data && html`<${Problems} list=${problems.data} />`}
-    ${hasLoaded && html`<${Usage} /><${LatestEvents} />`}`;
+    ${hasLoaded && html`${!stacks.length && html`<${Usage} />`}<${LatestEvents} />`}`;
 }
 
 function Summary({cluster}) {
@@ -30,6 +30,17 @@ function Summary({cluster}) {
     <span>storage: ${cluster.store.engine}</span>
     <span>Warren ${cluster.warren}</span>
   </p>`;
+}
+
+// A credential that is limited to stacks gets only their quotas.
+function Quotas({cluster}) {
+  const share = (used, quota, text) => quota ? `${text(used)} of ${text(quota)}` : text(used);
+  return cluster.quotas.map(({stack, used, quota}) => html`<p class="facts" key=${stack}>
+    <span>Limited to the stack ${stack}</span>
+    <span>tasks: ${share(used.tasks, quota.tasks, String)}</span>
+    <span>CPUs: ${share(used.cpus, quota.cpus, String)}</span>
+    <span>memory: ${share(used.memory, quota.memory, size)}</span>
+  </p>`);
 }
 
 // The charts are loaded after the problems are shown, so that they do not delay the first view.
