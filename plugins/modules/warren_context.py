@@ -18,6 +18,8 @@ description:
   - If the context does not exist, but E(WARREN_ENDPOINTS) or E(WARREN_CONTEXT) points to the
     cluster of that name, as in an AWX job, the module uses that credential and does not request or
     write anything.
+  - A context without a key, whose user runs C(warren login), is kept as long as it has the
+    cluster's CA.
 author:
   - The Warren authors (@warren)
 options:
@@ -125,7 +127,7 @@ file:
 context:
   description:
     - The C(cluster), C(endpoints) and C(expires_at) of the context. Certificates and the key are
-      not included.
+      not included. C(expires_at) is empty for a context without a key.
   returned: success with O(state=present)
   type: dict
 duration:
@@ -199,6 +201,8 @@ def requested(module: AnsibleModule) -> dict[str, Any]:
         return {"changed": False, "file": "", "needed": False, "csr": ""}
     result = {"file": str(contexts.path_of(name)), "changed": False}
     known = _existing(name)
+    if known and not known.client_key and _has_ca(known, module.params["ca_digest"]):
+        return {**result, "needed": False, "csr": ""}
     # Contexts from older releases cannot renew themselves, so they are replaced now.
     if _is_usable(known, module.params["ca_digest"], certificates.renew_at) and known.renew_at:
         return {**result, "needed": False, "csr": ""}
@@ -283,14 +287,20 @@ def _from_environment(params: dict[str, Any]) -> Context | None:
 def _is_usable(
     context: Context | None, ca_digest: str | None, until: Callable[[str], datetime]
 ) -> bool:
-    if context is None:
+    if context is None or not _has_ca(context, ca_digest):
         return False
     try:
-        known = {certificates.digest(each).hex() for each in certificates_in(context.ca_cert)}
-        right_ca = not ca_digest or ca_digest in known
-        return right_ca and datetime.now(timezone.utc) < until(context.client_cert)
+        return datetime.now(timezone.utc) < until(context.client_cert)
     except (ValueError, InvalidInput):
         return False
+
+
+def _has_ca(context: Context, ca_digest: str | None) -> bool:
+    try:
+        known = {certificates.digest(each).hex() for each in certificates_in(context.ca_cert)}
+    except (ValueError, InvalidInput):
+        return False
+    return not ca_digest or ca_digest in known
 
 
 def _expires_at(certificate: str) -> datetime:
@@ -337,10 +347,11 @@ def _key_matches(key: str, certificate: str) -> bool:
 
 
 def _summary(context: Context) -> dict[str, Any]:
+    end = _expires_at(context.client_cert).isoformat() if context.client_cert else ""
     return {
         "cluster": context.cluster,
         "endpoints": list(context.endpoints),
-        "expires_at": _expires_at(context.client_cert).isoformat().replace("+00:00", "Z"),
+        "expires_at": end.replace("+00:00", "Z"),
     }
 
 

@@ -147,10 +147,12 @@ WITHOUT_DRY_RUN = {
     """,
     "passes --check on to Ansible": "playbook",
     "only writes on this machine": """
-        context use, context add, cluster backup, support-bundle, examples
+        context use, context add, context export, logout, cluster backup, support-bundle, examples
     """,
     "has no cluster to ask yet": "cluster init, node join",
-    "only creates a credential": "access create, token create, cluster join-token create, ui",
+    "only creates a credential": """
+        access create, token create, cluster join-token create, ui, login, context credential
+    """,
     "depends on a key or a claim that only the real call can check": """
         cluster unlock, cluster autolock on, cluster autolock rotate, cluster autolock off,
         cluster lease take, cluster lease renew, cluster lease release

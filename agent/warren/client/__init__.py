@@ -5,6 +5,7 @@ control node. `client` makes the calls and fails over between managers. The othe
 level are operations of several calls, such as `drains`. Most of their paths are released.
 
 - `calls`: the methods of `Client`, in one mixin for each subject
+- `login`: signs in with OpenID Connect, for a context without a key
 - `readiness`: waits until an object has taken effect
 """
 

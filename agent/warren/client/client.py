@@ -530,6 +530,7 @@ class Client(
         """Runs `attempt` with retries and returns the first successful response."""
         failures: dict[str, str] = {}
         while True:
+            renewal.refresh_session(self, is_idle=not self._open_calls)
             call = getattr(self._ensure_stub(attempts, failures), attempts.method)
             try:
                 return attempt(call)
@@ -566,7 +567,7 @@ class Client(
     ) -> WarrenError:
         """Returns the error to raise, and moves an unresponsive manager to the end of the list."""
         if status.is_from_manager(error) or not isinstance(failure, DeadlineExceeded | Unavailable):
-            return attempts.told(failure)
+            return attempts.told(renewal.with_advice(self, failure))
         endpoint = self._endpoint
         self._rotate_endpoint()
         reason = diagnosis.explain(endpoint, self.connection)
@@ -582,7 +583,7 @@ class Client(
         """Returns the error for an interrupted stream, and moves on from an unreachable manager."""
         failure = status.error_from_rpc(error)
         if status.is_from_manager(error) or not isinstance(failure, Unavailable):
-            return failure
+            return renewal.with_advice(self, failure)
         endpoint = self._endpoint
         self._rotate_endpoint()
         reason = diagnosis.explain(endpoint, self.connection) or "the connection was lost"

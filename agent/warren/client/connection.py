@@ -11,6 +11,8 @@ The order of precedence is:
 
 If a named context does not exist, the environment is used instead, provided that it points to the
 cluster of that name. An AWX job has a credential but no home directory.
+
+For a context without a key, the credential comes from a sign-in, which a job does right here.
 """
 
 import os
@@ -18,9 +20,13 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from warren.client import contexts
 from warren.model.errors import InvalidInput, NotFound
+
+if TYPE_CHECKING:
+    from warren.client.login.sessions import Session
 
 SOCKET = Path("/run/warren/warren.sock")
 DEFAULT_PORT = 7443
@@ -46,6 +52,8 @@ class Connection:
     """The source of these settings, for use in messages, such as `context demo`."""
     context: str = ""
     """The name of the context that these settings come from, if any."""
+    session: "Session | None" = field(default=None, compare=False)
+    """The sign-in that the credentials come from, if the context has no key."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -162,15 +170,19 @@ def _read_pem(path: str, option: str) -> str:
 
 def _from_context(name: str) -> Connection:
     context = contexts.load(name)
+    endpoints = tuple(normalise_endpoint(endpoint) for endpoint in context.endpoints)
+    certificate, key, session = context.client_cert, context.client_key, None
+    if not key:
+        from warren.client.login import sessions
+
+        session = sessions.resume(name, context)
+        certificate, key = session.credential.certificate, session.credential.key
     return Connection(
-        endpoints=tuple(normalise_endpoint(endpoint) for endpoint in context.endpoints),
-        credentials=Credentials(
-            ca_cert=context.ca_cert,
-            client_cert=context.client_cert,
-            client_key=context.client_key,
-        ),
+        endpoints=endpoints,
+        credentials=Credentials(ca_cert=context.ca_cert, client_cert=certificate, client_key=key),
         source=f"context {name}",
         context=name,
+        session=session,
     )
 
 

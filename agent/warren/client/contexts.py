@@ -6,12 +6,14 @@ of the active context. `WARREN_CONFIG_DIR` overrides the directory.
 
 The private key is generated locally and never leaves the machine. Only a certificate signing
 request is sent to the cluster.
+
+A context without a key is public. It lists the gateways at which its users sign in (see `login`).
 """
 
 import os
 import re
 import tempfile
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -25,8 +27,10 @@ class Context:
     cluster: str
     endpoints: tuple[str, ...]
     ca_cert: str
-    client_cert: str
-    client_key: str
+    client_cert: str = ""
+    client_key: str = ""
+    gateways: tuple[str, ...] = ()
+    """The URLs for signing in. Only a context without a key needs them."""
     renew_at: str = ""
     """The time to renew the certificate, in ISO 8601, or empty if it cannot be renewed."""
     mark: str = ""
@@ -50,6 +54,11 @@ def path_of(name: str) -> Path:
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}", name):
         raise InvalidInput(f"{name!r} is not a valid context name")
     return directory() / "contexts" / f"{name}.yml"
+
+
+def credential_path(name: str) -> Path:
+    """Returns the path of the credential that `warren login` stores for a context."""
+    return directory() / "credentials" / path_of(name).with_suffix(".json").name
 
 
 def names() -> tuple[str, ...]:
@@ -109,9 +118,9 @@ def exists(name: str) -> bool:
 
 
 def remove(name: str) -> bool:
-    """Removes a context and its pending key. Returns False if neither existed."""
+    """Removes a context, its pending key and its sign-in. Returns False if none existed."""
     found = False
-    for path in (path_of(name), _pending_key(name)):
+    for path in (path_of(name), _pending_key(name), credential_path(name)):
         if path.exists():
             path.unlink()
             found = True
@@ -151,10 +160,15 @@ def _parse(text: str, path: Path) -> Context:
         data = yaml.load(text, Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     if not isinstance(data, dict):
         raise InvalidInput("is not a context file", path=str(path))
-    return Context(
+    public = Context(
         cluster=_text(data, "cluster", path),
-        endpoints=_endpoints(data, path),
+        endpoints=_texts(data, "endpoints", "host:port", path),
         ca_cert=_text(data, "ca_cert", path),
+    )
+    if "gateways" in data and not data.keys() & {"client_cert", "client_key"}:
+        return replace(public, gateways=_texts(data, "gateways", "https:// URLs", path))
+    return replace(
+        public,
         client_cert=_text(data, "client_cert", path),
         client_key=_text(data, "client_key", path),
         renew_at=str(data.get("renew_at") or ""),
@@ -169,10 +183,10 @@ def _text(data: dict[str, Any], key: str, path: Path) -> str:
     return value
 
 
-def _endpoints(data: dict[str, Any], path: Path) -> tuple[str, ...]:
-    value = data.get("endpoints")
+def _texts(data: dict[str, Any], key: str, form: str, path: Path) -> tuple[str, ...]:
+    value = data.get(key)
     if not isinstance(value, list) or not value or not all(isinstance(e, str) for e in value):
-        raise InvalidInput("endpoints must be a list of host:port", path=str(path))
+        raise InvalidInput(f"{key} must be a list of {form}", path=str(path))
     return tuple(value)
 
 

@@ -5,6 +5,8 @@ or managers have changed: when the client is closed, and before it opens a strea
 with the credential. The context file stores the renewal time, so the certificate is not parsed
 before then. Errors are ignored and the next use tries again, because the certificate is still valid
 for a while.
+
+The credential of a sign-in is never renewed. `refresh_session` replaces it with that of a new one.
 """
 
 from contextlib import suppress
@@ -64,6 +66,20 @@ def is_renewable(client: _RenewableClient) -> bool:
     return False
 
 
+def refresh_session(client: _RenewableClient, *, is_idle: bool) -> None:
+    """Switches to the credential of the newest sign-in when it is time. A job may sign in here."""
+    session, name = client.connection.session, client.connection.context
+    if session and session.is_outdated(is_idle=is_idle):
+        client.go_on_with(connection.resolve(connection.ConnectionOptions(context=name)))
+
+
+def with_advice(client: _RenewableClient, error: WarrenError) -> WarrenError:
+    """Adds what to do next to a manager's report that the credential of a sign-in has expired."""
+    if (session := client.connection.session) and isinstance(error, Unauthenticated):
+        return Unauthenticated(f"{error}; {session.advice}")
+    return error
+
+
 def replace_if_expired(client: _RenewableClient) -> None:
     """Switches from an expired certificate to the one that its context has by now.
 
@@ -72,6 +88,8 @@ def replace_if_expired(client: _RenewableClient) -> None:
     from warren.pki import certificates
 
     old = new = client.connection
+    if old.session:  # The next attempt calls `refresh_session`.
+        return
     try:
         ends = old.credentials and certificates.valid_until(old.credentials.client_cert)
     except ValueError:  # The caller's own error explains a certificate that cannot be parsed.

@@ -18,6 +18,8 @@ def config_dir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Returns an empty context directory, and unsets the other WARREN_ connection variables."""
     for variable in ("ENDPOINTS", "CA_CERT", "CLIENT_CERT", "CLIENT_KEY", "CONTEXT"):
         monkeypatch.delenv(f"WARREN_{variable}", raising=False)
+    for variable in ("WARREN_ID_TOKEN", "ACTIONS_ID_TOKEN_REQUEST_URL"):
+        monkeypatch.delenv(variable, raising=False)
     directory = tmp_path / "config"
     monkeypatch.setenv("WARREN_CONFIG_DIR", str(directory))
     return directory

@@ -564,6 +564,8 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "cluster",
                 "store",
                 "context",
+                "login",
+                "logout",
                 "access",
                 "token",
                 "ui",

@@ -57,6 +57,8 @@ COMMANDS = (
     ("cluster", "cluster", "manage the cluster"),
     ("store", "store", "manage the cluster's storage engine"),
     ("context", "context", "manage contexts (connections to clusters)"),
+    ("login", "login", "sign in with the cluster's identity provider"),
+    ("logout", "login", "delete the credential that warren login has stored"),
     ("access", "access", "manage user credentials"),
     ("token", "token", "manage REST API tokens"),
     ("ui", "ui", "open the dashboard in a browser"),
