@@ -33,7 +33,7 @@ const (
 type Client struct {
 	endpoints  []string
 	header     http.Header
-	http       *http.Client
+	session    *session
 	retryDelay time.Duration
 	preferred  atomic.Int64
 	// connected is false until a connection succeeds. Until then, a failure of all endpoints is
@@ -64,16 +64,13 @@ func NewClient(settings Settings, userAgent string) (*Client, error) {
 		client.connected.Store(true)
 		return nil
 	}
-	client.http = &http.Client{
-		Transport: &http.Transport{
-			Proxy:               http.ProxyFromEnvironment,
-			DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
-			TLSClientConfig:     connection.tls,
-			TLSHandshakeTimeout: readTimeout,
-			MaxIdleConnsPerHost: 32,
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	client.session = &session{context: connection.signInContext, transport: &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSClientConfig:     connection.tls,
+		TLSHandshakeTimeout: readTimeout,
+		MaxIdleConnsPerHost: 32,
+	}}
 	return client, nil
 }
 
@@ -116,6 +113,10 @@ func (c *Client) do(ctx context.Context, r request, result any) error {
 func (c *Client) send(
 	ctx context.Context, endpoint string, r request, header http.Header, body []byte, result any,
 ) error {
+	transport, err := c.session.current(ctx)
+	if err != nil {
+		return &Error{Status: http.StatusUnauthorized, Class: "Unauthenticated", Message: err.Error()}
+	}
 	timeout := writeTimeout
 	if r.method == http.MethodGet {
 		timeout = readTimeout
@@ -131,7 +132,7 @@ func (c *Client) send(
 		return err
 	}
 	message.Header = header
-	response, err := c.http.Do(message)
+	response, err := transport.RoundTrip(message) // Unlike an http.Client, it follows no redirect.
 	if err != nil {
 		return err
 	}
@@ -153,12 +154,8 @@ func (c *Client) send(
 
 // explain adds the likely cause to the error of a failed connection.
 func explain(err error) string {
-	var wrapped *url.Error
 	var network *net.OpError
 	var certificate *tls.CertificateVerificationError
-	if errors.As(err, &wrapped) {
-		err = wrapped.Err
-	}
 	switch {
 	case errors.As(err, &certificate):
 		return fmt.Sprintf("%s; check ca_cert, and that this is the port of warren_gateway_port", certificate.Err)

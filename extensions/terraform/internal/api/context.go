@@ -14,9 +14,11 @@ import (
 // contextFile is a context as the CLI and the playbooks write it.
 type contextFile struct {
 	Endpoints   []string `yaml:"endpoints"`
+	Gateways    []string `yaml:"gateways"`
 	CACert      string   `yaml:"ca_cert"`
 	ClientCert  string   `yaml:"client_cert"`
 	ClientKey   string   `yaml:"client_key"`
+	name        string
 	certificate tls.Certificate
 }
 
@@ -43,10 +45,18 @@ func loadContext(name string) (contextFile, error) {
 	if yaml.Unmarshal(text, &file) != nil || len(file.Endpoints) == 0 {
 		return file, fmt.Errorf("context %s: %s is not a context file", name, path)
 	}
+	if file.name = name; file.needsSignIn() {
+		return file, nil
+	}
 	if file.certificate, err = tls.X509KeyPair([]byte(file.ClientCert), []byte(file.ClientKey)); err != nil {
 		return file, fmt.Errorf("context %s: %w", name, err)
 	}
 	return file, nil
+}
+
+// needsSignIn reports whether the context is a public one, without a key.
+func (f contextFile) needsSignIn() bool {
+	return len(f.Gateways) > 0 && f.ClientCert == "" && f.ClientKey == ""
 }
 
 // hosts returns the managers without their ports, which are those of the gRPC API.

@@ -32,6 +32,8 @@ type connection struct {
 	token     string
 	origin    string
 	tls       *tls.Config
+	// signInContext names the context whose sign-in provides the client certificate, if any.
+	signInContext string
 }
 
 // resolve prefers an argument to the environment, and endpoints to a context, as the CLI does.
@@ -68,7 +70,12 @@ func (s Settings) resolve() (connection, error) {
 			return connection{}, err
 		}
 		endpoints, authority = file.hosts(), cmp.Or(authority, file.CACert)
-		if found.token == "" {
+		if file.needsSignIn() {
+			endpoints = file.Gateways
+		}
+		if found.token == "" && file.needsSignIn() {
+			found.signInContext = file.name
+		} else if found.token == "" {
 			found.tls.Certificates = []tls.Certificate{file.certificate}
 		}
 	}

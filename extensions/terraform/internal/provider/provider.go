@@ -54,7 +54,7 @@ func (p *warrenProvider) Schema(_ context.Context, _ provider.SchemaRequest, res
 		},
 		"token": schema.StringAttribute{
 			Optional: true, Sensitive: true,
-			Description: "A token with the role deployer or operator. Default: WARREN_TOKEN.",
+			Description: "A token with the role planner, deployer or operator. Default: WARREN_TOKEN.",
 		},
 		"gateway_port": schema.Int64Attribute{
 			Optional:    true,
