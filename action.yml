@@ -9,10 +9,14 @@ inputs:
     required: true
   owner:
     description: Owner of the declaration, such as the repository name. Objects that it no longer declares are removed.
+  context-file:
+    description: >-
+      Path of a public context from `warren context export`. The job signs in with its own token, for which it needs
+      the permission `id-token: write`.
   context:
     description: >-
-      Contents of a context file from `warren access issue NAME --role deployer --file FILE`. Store it as a secret.
-    required: true
+      Instead of `context-file`, the contents of a context file from
+      `warren access issue NAME --role deployer --file FILE`. Store it as a secret.
   wait-timeout:
     description: How long to wait until all tasks are running.
     default: 5m
@@ -34,6 +38,7 @@ runs:
         FILE: ${{ inputs.file }}
         OWNER: ${{ inputs.owner }}
         CONTEXT: ${{ inputs.context }}
+        CONTEXT_FILE: ${{ inputs.context-file }}
         WAIT_TIMEOUT: ${{ inputs.wait-timeout }}
         PULL_REQUEST: ${{ github.event.pull_request.number }}
         GH_TOKEN: ${{ inputs.token }}
