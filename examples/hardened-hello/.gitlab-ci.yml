@@ -1,6 +1,11 @@
 ---
-# Calls the targets of the Makefile. See README.md for the variables.
+# Calls the targets of the Makefile. See README.md for the sign-in and the variables.
 stages: [build, release]
+
+workflow:
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
 
 variables:
   VERSION: $CI_COMMIT_SHORT_SHA
@@ -24,15 +29,27 @@ build:
   artifacts:
     paths: [build/hello.tar]
 
-release:
+.warren:
   stage: release
   image: python:3.13
+  id_tokens:
+    WARREN_ID_TOKEN: {aud: warren-production}
+  before_script:
+    - pip install "$WARREN_PACKAGE"
+    - warren context add production warren-context.yml --use
+
+plan:
+  extends: .warren
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+  script:
+    - make plan
+
+release:
+  extends: .warren
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
   environment: production
   resource_group: production
-  before_script:
-    - pip install "$WARREN_PACKAGE"
-    - warren context add production "$WARREN_CREDENTIAL" --use
   script:
     - make release

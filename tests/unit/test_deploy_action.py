@@ -228,8 +228,8 @@ def test_a_token_that_may_not_comment_fails_the_job_and_names_the_permission(
 
 
 def test_the_documented_workflow_queues_pull_requests_apart_from_deployments() -> None:
-    page = (ROOT / "docs/install/releases.md").read_text()
+    page = (ROOT / "docs/deploy/pipelines.md").read_text()
 
-    workflow = yaml.safe_load(page.partition("```yaml\n")[2].partition("```")[0])
+    workflow = yaml.safe_load(page.partition("deploy.yml\n")[2].partition("```")[0])
 
     assert workflow["concurrency"] == "${{ github.workflow }}-${{ github.ref }}"

@@ -28,7 +28,7 @@ def test_a_ci_file_calls_targets_of_the_makefile(name: str) -> None:
 
     calls = re.findall(r"(?:-|run:) make (.*)", (EXAMPLE / name).read_text())
 
-    assert set(" ".join(calls).split()) == {"audit", "test", "build", "release"} <= targets
+    assert set(" ".join(calls).split()) == {"audit", "test", "build", "plan", "release"} <= targets
 
 
 def test_all_crates_come_from_crates_io() -> None:
