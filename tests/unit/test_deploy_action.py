@@ -5,7 +5,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
@@ -22,10 +22,12 @@ from warren.pki import certificates
 
 from tests.harness.in_memory.fixtures import config_dir, manager, start_manager
 from tests.harness.in_memory.manager import InMemoryManager
+from tests.harness.sign_in import Cluster, Pipelines, cluster, pipelines
 
-__all__ = ["config_dir", "manager", "start_manager"]
+__all__ = ["cluster", "config_dir", "manager", "pipelines", "start_manager"]
 
 ROOT = Path(__file__).resolve().parents[2]
+DEFINITION = yaml.safe_load((ROOT / "action.yml").read_text())
 WEB = "service: {name: web, image: 'web:1'}\n"
 BOT = {"login": "github-actions[bot]", "type": "Bot"}
 
@@ -77,23 +79,29 @@ class Action:
     context: contexts.Context
     github: GitHub
     file: str = "web.yml"
+    inputs: dict[str, str] = field(default_factory=dict)
+    variables: dict[str, str] = field(default_factory=dict)
 
     def run(self, manifest: str, pull_request: str = "", owner: str = "") -> tuple[int, str, str]:
         """Returns the job's exit code, its output, and the latest comment without its marker."""
         (self.directory / self.file).write_text(manifest)
+        inputs = {"file": self.file, "owner": owner, "context": contexts.to_text(self.context)}
+        inputs |= {"context-file": "", "wait-timeout": "30s", "token": "token", **self.inputs}
+        values = {f"${{{{ inputs.{name} }}}}": inputs[name] for name in DEFINITION["inputs"]}
+        values["${{ github.event.pull_request.number }}"] = pull_request
+        step = DEFINITION["runs"]["steps"][-1]  # The one before it installs the CLI.
         environment = {
             "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+            "TMPDIR": str(self.directory),
+            "RUNNER_TEMP": str(self.directory),
+            "GITHUB_ACTION_PATH": str(ROOT),
             "GITHUB_API_URL": f"http://127.0.0.1:{self.github.server_port}",
             "GITHUB_REPOSITORY": "acme/shop",
-            "GH_TOKEN": "token",
-            "FILE": self.file,
-            "OWNER": owner,
-            "CONTEXT": contexts.to_text(self.context),
-            "WAIT_TIMEOUT": "30s",
-            "PULL_REQUEST": pull_request,
+            **{name: values[expression] for name, expression in step["env"].items()},
+            **self.variables,
         }
         done = subprocess.run(
-            [ROOT / "tools/deploy-action"],
+            ["bash", "-e", "-c", step["run"]],
             cwd=self.directory,
             env=environment,
             check=False,
@@ -150,6 +158,35 @@ def test_after_the_merge_the_services_are_deployed(
 
     assert (code, printed, comment) == (0, "web: created, revision 1, 1 of 1 tasks running\n", "")
     assert manager.state.services["web"].spec == ServiceSpec(name="web", image="web:1")
+    assert list(action.directory.rglob("action.yml")) == []
+
+
+def test_without_a_secret_a_pull_request_gets_the_plan_and_only_the_main_branch_deploys(
+    action: Action, cluster: Cluster, pipelines: Pipelines
+) -> None:
+    (action.directory / "warren-context.yml").write_text(contexts.to_text(cluster.context))
+    action.inputs = {"context": "", "context-file": "warren-context.yml"}
+    shop = WEB.replace("name: web", "name: shop-web")
+
+    action.variables = pipelines.github_job("refs/pull/7/merge", "pull_request")
+    planned, _, comment = action.run(shop, pull_request="7", owner="shop")
+    refused, reason, _ = action.run(shop, owner="shop")
+    before = list(cluster.manager.state.services)
+    action.variables = pipelines.github_job()
+    deployed, _, _ = action.run(shop, owner="shop")
+
+    assert (planned, refused, deployed) == (0, 1, 0)
+    assert "service shop-web" in comment
+    assert "planner" in reason
+    assert (before, list(cluster.manager.state.services)) == ([], ["shop-web"])
+
+
+@pytest.mark.parametrize("inputs", [{"context": ""}, {"context-file": "both.yml"}], ids=str)
+def test_exactly_one_context_is_required(action: Action, inputs: dict[str, str]) -> None:
+    code, printed, _ = replace(action, inputs=inputs).run(WEB)
+
+    assert code == 1
+    assert printed.startswith("set exactly one of the inputs context-file and context")
 
 
 def test_an_object_that_is_no_longer_declared_is_shown_and_then_removed(
