@@ -39,12 +39,13 @@ class Cluster:
     context: contexts.Context
     directory: Path
 
-    def configure(self, *providers: dict[str, Any]) -> None:
+    def configure(self, *providers: dict[str, Any], **settings: Any) -> None:
         """Replaces the identity providers, and waits for the gateway."""
         values = {
             "gateway_port": GATEWAY_PORT,
             "stacks": GUIDE["warren_stacks"],
             "identity_providers": list(providers),
+            **settings,
         }
         with connect(endpoints=[self.socket]) as client:
             client.apply_cluster(manifest.parse(ClusterSpec, values, "cluster")[0], tuple(values))

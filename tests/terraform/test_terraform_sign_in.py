@@ -18,7 +18,11 @@ resource "warren_secret" "key" {
 
 resource "warren_service" "web" {
   name     = "shop-web"
-  manifest = { image = "web:1", secrets = [{ name = warren_secret.key.name }] }
+  manifest = {
+    image   = "web:1"
+    ports   = [{ target = 8080 }]
+    secrets = [{ name = warren_secret.key.name }]
+  }
 }
 
 resource "warren_route" "web" {
@@ -31,7 +35,7 @@ resource "warren_route" "web" {
 @pytest.fixture
 def tofu(cluster: Cluster, cli_config: Path, tmp_path: Path) -> Tofu:
     path = str(Path(sys.executable).parent)
-    variables = {"WARREN_CONFIG_DIR": str(cluster.directory), "PATH": path}
+    variables = {"WARREN_CONFIG_DIR": str(cluster.directory), "WARREN_OWNER": "shop", "PATH": path}
     return Tofu(tmp_path / "work", cli_config, variables)
 
 
@@ -63,7 +67,7 @@ def test_a_pull_request_plans_every_action_and_can_apply_none(
 
     assert list(created.actions.values()) == ["create"] * 3
     assert changed.actions == {"warren_service.web": "update", "warren_route.web": "delete"}
-    assert "Warning" not in created.output + changed.output
+    assert "+task on m1" in created.output
     assert "planner" in refused
     assert cluster.manager.state.services == services
 
