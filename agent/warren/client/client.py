@@ -529,8 +529,9 @@ class Client(
     def _retry(self, attempts: Attempts, attempt: Callable[[Callable[..., Any]], T]) -> T:
         """Runs `attempt` with retries and returns the first successful response."""
         failures: dict[str, str] = {}
+        # All attempts use one credential: a manager recognizes a retry by the name of its caller.
+        renewal.refresh_session(self, is_idle=not self._open_calls)
         while True:
-            renewal.refresh_session(self, is_idle=not self._open_calls)
             call = getattr(self._ensure_stub(attempts, failures), attempts.method)
             try:
                 return attempt(call)

@@ -88,7 +88,7 @@ def replace_if_expired(client: _RenewableClient) -> None:
     from warren.pki import certificates
 
     old = new = client.connection
-    if old.session:  # The next attempt calls `refresh_session`.
+    if old.session:  # The next call runs `refresh_session`.
         return
     try:
         ends = old.credentials and certificates.valid_until(old.credentials.client_cert)

@@ -75,12 +75,15 @@ func NewClient(settings Settings, userAgent string) (*Client, error) {
 }
 
 // do sends the request to one manager after another until one gives a final response. All attempts
-// have the same idempotency key, so a change is applied once.
+// have the same idempotency key and credential, so a change is applied once.
 func (c *Client) do(ctx context.Context, r request, result any) error {
+	transport, err := c.session.current(ctx)
+	if err != nil {
+		return err
+	}
 	header := c.header.Clone()
 	var body []byte
 	if r.body != nil {
-		var err error
 		if body, err = json.Marshal(r.body); err != nil {
 			return err
 		}
@@ -97,7 +100,7 @@ func (c *Client) do(ctx context.Context, r request, result any) error {
 		first := int(c.preferred.Load())
 		for offset := range c.endpoints {
 			index := (first + offset) % len(c.endpoints)
-			err := c.send(ctx, c.endpoints[index], r, header, body, result)
+			err := send(ctx, transport, c.endpoints[index], r, header, body, result)
 			if !isTransient(err) {
 				c.preferred.Store(int64(index))
 				return err
@@ -110,13 +113,10 @@ func (c *Client) do(ctx context.Context, r request, result any) error {
 	}
 }
 
-func (c *Client) send(
-	ctx context.Context, endpoint string, r request, header http.Header, body []byte, result any,
+func send(
+	ctx context.Context, transport *http.Transport, endpoint string,
+	r request, header http.Header, body []byte, result any,
 ) error {
-	transport, err := c.session.current(ctx)
-	if err != nil {
-		return &Error{Status: http.StatusUnauthorized, Class: "Unauthenticated", Message: err.Error()}
-	}
 	timeout := writeTimeout
 	if r.method == http.MethodGet {
 		timeout = readTimeout
