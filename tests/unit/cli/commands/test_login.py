@@ -1,4 +1,4 @@
-"""Tests `warren login` for people, with a scripted provider. `tests/login/` has real ones."""
+"""Tests `warren login` with a scripted provider. `tests/single_sign_on` has real ones."""
 
 import json
 import re
