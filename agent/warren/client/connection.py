@@ -12,7 +12,7 @@ The order of precedence is:
 If a named context does not exist, the environment is used instead, provided that it points to the
 cluster of that name. An AWX job has a credential but no home directory.
 
-For a context without a key, the credential comes from a sign-in, which a job does right here.
+For a context without a key, the credential comes from a sign-in, which a job makes on first use.
 """
 
 import os

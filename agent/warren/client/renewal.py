@@ -74,9 +74,10 @@ def refresh_session(client: _RenewableClient, *, is_idle: bool) -> None:
 
 
 def with_advice(client: _RenewableClient, error: WarrenError) -> WarrenError:
-    """Adds what to do next to a manager's report that the credential of a sign-in has expired."""
-    if (session := client.connection.session) and isinstance(error, Unauthenticated):
-        return Unauthenticated(f"{error}; {session.advice}")
+    """Adds what to do next to a manager's report that the credential of a sign-in has ended."""
+    has_ended = isinstance(error, Unauthenticated) or error.message.endswith(" was revoked")
+    if has_ended and (session := client.connection.session):
+        return type(error)(f"{error}; {session.advice}")
     return error
 
 

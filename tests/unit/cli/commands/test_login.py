@@ -119,6 +119,18 @@ def test_the_credential_is_not_renewed_and_at_its_end_commands_say_to_sign_in(
     assert "RenewAccess" not in cluster.manager.calls
 
 
+def test_after_a_revocation_commands_say_to_sign_in_but_not_after_a_denial(
+    warren: Run, cluster: Cluster, person: Person
+) -> None:
+    warren("login")
+
+    denied = warren("service", "create", "web", "web:1")
+    cluster.configure()
+
+    assert (denied.code, LOGIN_AGAIN in denied.err) == (1, False)
+    assert re.search(f"was revoked.*; {LOGIN_AGAIN}$", warren("ls").err)
+
+
 def test_a_damaged_credential_and_that_of_a_removed_context_do_not_count(
     warren: Run, cluster: Cluster, person: Person
 ) -> None:
