@@ -33,7 +33,7 @@ const (
 type Client struct {
 	endpoints  []string
 	header     http.Header
-	http       *http.Client
+	session    *session
 	retryDelay time.Duration
 	preferred  atomic.Int64
 	// connected is false until a connection succeeds. Until then, a failure of all endpoints is
@@ -64,26 +64,26 @@ func NewClient(settings Settings, userAgent string) (*Client, error) {
 		client.connected.Store(true)
 		return nil
 	}
-	client.http = &http.Client{
-		Transport: &http.Transport{
-			Proxy:               http.ProxyFromEnvironment,
-			DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
-			TLSClientConfig:     connection.tls,
-			TLSHandshakeTimeout: readTimeout,
-			MaxIdleConnsPerHost: 32,
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	client.session = &session{context: connection.signInContext, transport: &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
+		TLSClientConfig:     connection.tls,
+		TLSHandshakeTimeout: readTimeout,
+		MaxIdleConnsPerHost: 32,
+	}}
 	return client, nil
 }
 
 // do sends the request to one manager after another until one gives a final response. All attempts
-// have the same idempotency key, so a change is applied once.
+// have the same idempotency key and credential, so a change is applied once.
 func (c *Client) do(ctx context.Context, r request, result any) error {
+	transport, err := c.session.current(ctx)
+	if err != nil {
+		return err
+	}
 	header := c.header.Clone()
 	var body []byte
 	if r.body != nil {
-		var err error
 		if body, err = json.Marshal(r.body); err != nil {
 			return err
 		}
@@ -100,7 +100,7 @@ func (c *Client) do(ctx context.Context, r request, result any) error {
 		first := int(c.preferred.Load())
 		for offset := range c.endpoints {
 			index := (first + offset) % len(c.endpoints)
-			err := c.send(ctx, c.endpoints[index], r, header, body, result)
+			err := send(ctx, transport, c.endpoints[index], r, header, body, result)
 			if !isTransient(err) {
 				c.preferred.Store(int64(index))
 				return err
@@ -113,8 +113,9 @@ func (c *Client) do(ctx context.Context, r request, result any) error {
 	}
 }
 
-func (c *Client) send(
-	ctx context.Context, endpoint string, r request, header http.Header, body []byte, result any,
+func send(
+	ctx context.Context, transport *http.Transport, endpoint string,
+	r request, header http.Header, body []byte, result any,
 ) error {
 	timeout := writeTimeout
 	if r.method == http.MethodGet {
@@ -131,7 +132,7 @@ func (c *Client) send(
 		return err
 	}
 	message.Header = header
-	response, err := c.http.Do(message)
+	response, err := transport.RoundTrip(message) // Unlike an http.Client, it follows no redirect.
 	if err != nil {
 		return err
 	}
@@ -153,12 +154,8 @@ func (c *Client) send(
 
 // explain adds the likely cause to the error of a failed connection.
 func explain(err error) string {
-	var wrapped *url.Error
 	var network *net.OpError
 	var certificate *tls.CertificateVerificationError
-	if errors.As(err, &wrapped) {
-		err = wrapped.Err
-	}
 	switch {
 	case errors.As(err, &certificate):
 		return fmt.Sprintf("%s; check ca_cert, and that this is the port of warren_gateway_port", certificate.Err)
