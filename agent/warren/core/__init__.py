@@ -9,6 +9,7 @@
 - `declarations`: ownership, pruning and handovers between the objects of a declaration
 - `custom_resources`: schemas, and validation against them
 - `specs`: validation and merging of the specs that users submit
+- `stacks`: the limits of credentials that have stacks, and quotas
 - `admission`: admission policies, and what a deployer may change
 - `catalogs`: what peered clusters tell each other
 - `tasks`: the lifecycle of a node's own tasks

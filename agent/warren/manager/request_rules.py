@@ -19,7 +19,7 @@ from warren.core.stacks.scopes import StackScope
 from warren.model import containers, kinds
 from warren.model.errors import PermissionDenied
 from warren.model.provenance import ObjectKey, ObjectKind
-from warren.state import images
+from warren.state import images, provenances
 from warren.state.cluster import ClusterState
 
 _SCHEMA = warren_pb2.DESCRIPTOR.services_by_name["Control"].methods_by_name
@@ -76,6 +76,9 @@ def check_request(method: Method, request: Any, scope: StackScope, state: Cluste
     for path, noun in rule.names.items():
         for name in filter(None, _values(request, path)):
             scope.require(_verb(method), *_resolved(state, noun, name))
+            # A request also selects the services that have this name as their owner.
+            for member in provenances.services_of_stack(state, name) if noun == "stack" else ():
+                scope.require(_verb(method), "service", member.spec.name)
             is_named = True
     if rule.names and not (is_named or rule.keeps or rule.check):
         raise scope.denial(f"call {method.name} for the whole cluster")
@@ -176,8 +179,7 @@ def _check_stream(scope: StackScope, state: ClusterState, request: Any) -> None:
 
 
 def _check_snapshots(scope: StackScope, _: ClusterState, request: Any) -> None:
-    scope.require("read", "volume", request.name)
-    grants = writes.grants_for(scope, request.name)
+    grants = writes.grants_for(scope, request.name, "volume")
     for action in (
         *grants.own("volume", request.source),
         *grants.usable("backup_target", request.target),
@@ -186,8 +188,7 @@ def _check_snapshots(scope: StackScope, _: ClusterState, request: Any) -> None:
 
 
 def _check_lookup(scope: StackScope, state: ClusterState, request: Any) -> None:
-    scope.require("read", "stack", request.stack)
-    grants = writes.grants_for(scope, request.stack)
+    grants = writes.grants_for(scope, request.stack, "project")
     pushed = request.image if images.find(state, request.image) is not None else ""
     for action in (
         *grants.usable("secret", request.registry_secret),

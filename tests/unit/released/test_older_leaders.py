@@ -154,8 +154,11 @@ def fill(message: Any, field: FieldDescriptor, enum_value: str = "") -> None:
         else:
             setattr(message, field.name, value)
     elif field.message_type.GetOptions().map_entry:
-        is_text = field.message_type.fields_by_name["value"].type == field.TYPE_STRING
-        getattr(message, field.name)["x"] = "x" if is_text else 1
+        kind = field.message_type.fields_by_name["value"].type
+        if kind == field.TYPE_MESSAGE:
+            getattr(message, field.name).get_or_create("x")
+        else:
+            getattr(message, field.name)["x"] = "x" if kind == field.TYPE_STRING else 1
     else:
         inner = enter(message, field)
         fill(inner, next(each for each in inner.DESCRIPTOR.fields if since(each) <= since(field)))

@@ -37,7 +37,7 @@ class StackScope:
         match noun:
             case "image":
                 return self.owns(image_owner(name))
-            case "owner":
+            case "owner" | "stack":
                 return self.owns(name.partition("/")[0])
             case "route":  # It may be an ID, such as `web.routes[0]` or `routes.www`.
                 return self.owns(name.removeprefix("routes.").partition(".")[0])

@@ -54,8 +54,9 @@ def check_entry(state: ClusterState, service: str, scope: StackScope) -> None:
         _require_none(scope, service, own.of_template(task.template))
 
 
-def grants_for(scope: StackScope, name: str) -> Grants:
-    """Returns the grants of the stack that contains this object."""
+def grants_for(scope: StackScope, name: str, noun: str = "service") -> Grants:
+    """Returns the grants of the stack that contains the object, or raises PermissionDenied."""
+    scope.require("use", noun, name)
     return Grants(stack_of(name, scope.stacks), scope.configured)
 
 

@@ -9,11 +9,12 @@ from datetime import timedelta
 from typing import get_args, get_type_hints
 
 import pytest
+from warren.api import warren_pb2
 from warren.core.stacks import writes
 from warren.core.stacks.scopes import StackScope
 from warren.model.accesses import AccessRole
 from warren.model.declarations import Ownership
-from warren.model.errors import NotFound, PermissionDenied
+from warren.model.errors import InvalidInput, NotFound, PermissionDenied
 from warren.model.routes import NamedRoute
 from warren.model.secrets import ConfigSpec, SecretSpec
 from warren.model.services import ServiceSpec
@@ -212,6 +213,24 @@ def test_owners_and_prunes_stay_in_the_stack(shop, operator, manager):
         for what in ("owner pay", "owner pay", "config pay-x", "config outside")
     ]
     assert "outside" in manager.state.configs
+
+
+def test_an_owner_does_not_bring_a_service_into_the_stack(shop, operator):
+    apply(operator, Ownership(owner="shop"), services=[WEB, {**WEB, "name": "outside"}])
+
+    assert [
+        denial(lambda: list(shop.logs(stack="shop"))),
+        denial(lambda: shop.get_usage_history(stack="shop")),
+    ] == ["read service outside: its name must start with shop-"] * 2
+
+
+def test_a_service_without_a_name_is_denied_like_any_other(shop):
+    request = warren_pb2.ApplyDeclarationRequest()
+    spec = request.services.add(fields=["image", "registry_secret"]).spec
+    spec.image, spec.registry_secret = "web:1", "pay-registry"
+
+    with pytest.raises((InvalidInput, PermissionDenied)):
+        shop._call("ApplyDeclaration", request)
 
 
 def test_a_rollback_cannot_return_to_a_revision_from_before_the_limits(shop, operator):

@@ -17,7 +17,7 @@ export const Images = () => html`
     concerns=${changesOf("services", "nodes")} interval=${STATUS_INTERVAL} columns=${PUSHED_COLUMNS}
       keyOf=${each => each.image.digest}
     empty=${createWith("No pushed images. To run an image without a registry, use", "warren image push IMAGE")} />
-  <${CachedImages} />`;
+  ${useContext(SessionContext).methods.includes("ListImages") && html`<${CachedImages} />`}`;
 
 const PUSHED_COLUMNS = [
   ["Pushed image", ({image}) => namesOf(image.names, image.digest)],
