@@ -4,7 +4,7 @@ import argparse
 from typing import TYPE_CHECKING, Any
 
 from warren.cli import common
-from warren.cli.commands import service
+from warren.cli.commands import service, stack_settings
 from warren.cli.common import Options, Subparsers
 from warren.cli.options import wait_options
 from warren.cli.output import listing
@@ -33,6 +33,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument("stack", metavar="STACK")
     listing.add_options(parser, key="id")
     common.add_stale_option(parser)
+    stack_settings.register(commands, shared)
     summary = "remove a stack with its services, routes, secrets and configs"
     parser = common.add_command(commands, shared, "rm", summary, rm)
     parser.add_argument("stack", metavar="STACK")
