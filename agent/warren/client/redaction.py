@@ -65,7 +65,8 @@ image_warnings pushed
 channels heartbeat_secret notifications open_alerts receivers receives severity stacks
 identity_lifetime identity_warnings
 backup_targets max_priority published_ports quota quotas volume_drivers
-audience identity_providers issued_with issuer login provider rules scopes user_claim valid
+audience client_id identity_providers issued_with issuer login provider rules scopes user_claim
+valid
 border border_port link_network
 keepalive_peers public_address
 autoscale cpu_percent from_replicas last_step max memory_percent metrics min problem recommended

@@ -10,6 +10,7 @@
 - `custom_resources`: schemas, and validation against them
 - `specs`: validation and merging of the specs that users submit
 - `stacks`: the limits of credentials that have stacks, and quotas
+- `logins`: the rules that map the claims of an identity provider to a role and stacks
 - `admission`: admission policies, and what a deployer may change
 - `catalogs`: what peered clusters tell each other
 - `tasks`: the lifecycle of a node's own tasks

@@ -118,6 +118,8 @@ class ClusterSpec:
     @property
     def for_nodes(self) -> "ClusterSpec":
         """The settings without those that only the managers' API reads."""
+        if not (self.stacks or self.identity_providers):
+            return self
         return replace(self, stacks={}, identity_providers=())
 
     @property

@@ -127,5 +127,5 @@ def _names_owner(node: Node, owners: Collection[str]) -> bool:
         case Call("startsWith", (claim, Constant(text))):
             return b"/" in text and rules.claim_of(claim) in owners
         case Call("endsWith", (claim, Constant(text))):
-            return text.startswith(b"@") and rules.claim_of(claim) == "email" in owners
+            return text.startswith(b"@") and rules.claim_of(claim) in {"email"} & {*owners}
     return False

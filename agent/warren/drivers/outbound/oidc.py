@@ -35,7 +35,6 @@ _LEEWAY_SECONDS = 60
 _AGE_SECONDS_MAX = 24 * 3600
 """Bounds the time for which a used token has to be remembered."""
 _CLOCK_SKEW_SECONDS = 5 * 60
-_SUB_LENGTH_MAX = 255
 
 Json = Mapping[str, Any]
 
@@ -84,8 +83,8 @@ class OidcClient:
             raise Unauthenticated("the token was issued to another client (azp)")
         if int(claims["iat"]) < time.time() - _AGE_SECONDS_MAX:
             raise Unauthenticated("the token was issued more than a day ago (iat)")
-        if not 1 <= len(claims["sub"]) <= _SUB_LENGTH_MAX:
-            raise Unauthenticated(f"the token's sub must have 1 to {_SUB_LENGTH_MAX} characters")
+        if not (1 <= len(claims["sub"]) <= 255 and claims["sub"].isprintable()):
+            raise Unauthenticated("the token's sub must have 1 to 255 printable characters")
         return claims
 
     async def user_info(self, provider: IdentityProvider, access_token: str, subject: str) -> Json:

@@ -67,22 +67,15 @@ _EXPLANATION = _object(
     claims=_object(""),
     rules=_list(_object("when role outcome", stacks=_TEXTS)),
 )
-OPERATIONS = (
-    ("get", "/login", "getIdentityProviders", "list the identity providers", None, _PROVIDERS),
-    (
-        *("post", "/login", "logIn", "exchange an ID token for a credential, or explain the rules"),
-        *(LoginRequest, {"anyOf": [_CREDENTIAL, _EXPLANATION]}),
-    ),
-    (
-        *("post", "/login/redirect", "beginBrowserLogin", "get the provider's URL for a browser"),
-        *(BrowserStart, _object("url state verifier")),
-    ),
-    (
-        *("post", "/login/session", "finishBrowserLogin", "sign a browser in with its code"),
-        *(BrowserCallback, _object("")),
-    ),
-)
-"""The verb, path, ID, summary, body and response schema of each operation."""
+_RESULT = {"anyOf": [_CREDENTIAL, _EXPLANATION]}
+_REDIRECT = _object("url state verifier")
+OPERATIONS = {
+    "getLogin": ("get", "/login", "list the identity providers", None, _PROVIDERS),
+    "logIn": ("post", "/login", "exchange an ID token for a credential", LoginRequest, _RESULT),
+    "beginLogin": ("post", "/login/redirect", "get the provider's URL", BrowserStart, _REDIRECT),
+    "finishLogin": ("post", "/login/session", "sign a browser in", BrowserCallback, _object("")),
+}
+"""The verb, path, summary, body and response schema of each operation, by its ID."""
 
 
 async def read(request: Request, kind: type[B]) -> B:

@@ -402,7 +402,7 @@ def _read_operation(read: workloads.Read) -> Schema:
 
 def _login_paths(schemas: dict[str, Schema]) -> dict[str, Schema]:
     paths: dict[str, Schema] = {}
-    for verb, path, name, summary, body, answer in login_requests.OPERATIONS:
+    for name, (verb, path, summary, body, answer) in login_requests.OPERATIONS.items():
         operation = {"operationId": name, "summary": summary, "security": []}
         paths.setdefault(path, {})[verb] = {**operation, "responses": _responses(answer)}
         if body is not None:
