@@ -89,8 +89,10 @@ class TokenIssuer:
 
 
 @contextmanager
-def token_issuer(tls: ssl.SSLContext | None = None) -> Iterator[TokenIssuer]:
-    """Runs an issuer on a free port of 127.0.0.1."""
+def token_issuer(
+    tls: ssl.SSLContext | None = None, host: str = "127.0.0.1", port: int = 0
+) -> Iterator[TokenIssuer]:
+    """Runs an issuer, by default on a free port of the loopback address."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -112,10 +114,10 @@ def token_issuer(tls: ssl.SSLContext | None = None) -> Iterator[TokenIssuer]:
     class Server(ThreadingHTTPServer):
         request_queue_size = 256
 
-    with Server(("127.0.0.1", 0), Handler) as server:
+    with Server((host, port), Handler) as server:
         if tls is not None:
             server.socket = tls.wrap_socket(server.socket, server_side=True)
-        issuer = TokenIssuer(f"{'https' if tls else 'http'}://127.0.0.1:{server.server_port}")
+        issuer = TokenIssuer(f"{'https' if tls else 'http'}://{host}:{server.server_port}")
         thread = threading.Thread(target=server.serve_forever, args=(0.01,))
         thread.start()
         try:
