@@ -219,7 +219,7 @@ def test_an_owner_does_not_bring_a_service_into_the_stack(shop, operator):
     apply(operator, Ownership(owner="shop"), services=[WEB, {**WEB, "name": "outside"}])
 
     assert [
-        denial(lambda: list(shop.logs(stack="shop"))),
+        denial(lambda: list(shop._stream("Logs", warren_pb2.LogsRequest(stack="shop"), 10))),
         denial(lambda: shop.get_usage_history(stack="shop")),
     ] == ["read service outside: its name must start with shop-"] * 2
 
