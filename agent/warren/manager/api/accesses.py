@@ -62,6 +62,8 @@ class AccessesApi:
         self, request: warren_pb2.CreateTokenRequest, caller: ApiCaller
     ) -> warren_pb2.AccessToken:
         """Creates an API token. A retry returns the same token, although its text is not stored."""
+        if not request.name and is_login_name(caller.name):
+            raise InvalidInput("is required for a user of an identity provider", path="name")
         access = await self._requested(request, caller, request.name or caller.name, TOKEN_LIFETIME)
         key = cluster_of(await self._context.store.barrier()).ca_key
         token = access_tokens.new(key=key, call=caller.key() or self._context.new_call())
@@ -216,12 +218,12 @@ def revocation_commands(
     """
     if id_or_name in state.accesses:
         return (RemoveAccess(access_id=id_or_name),)
-    if USER_NAME.check(id_or_name) and not is_login_name(id_or_name):
-        raise NotFound(f"credential {id_or_name} not found")
     owned = [
         each for each in state.accesses.values() if each.name == id_or_name and not each.revoked
     ]
     removed = tuple(RemoveAccess(access_id=each.id) for each in owned)
+    if USER_NAME.check(id_or_name) and not owned:
+        raise NotFound(f"credential {id_or_name} not found")
     if id_before(id_or_name) in state.accesses or is_login_name(id_or_name):
         return removed
     before = Access(
