@@ -209,6 +209,15 @@ options:
       delay:
         description: Time for which a problem must last before it is sent. Defaults to V(30s).
         type: str
+  stacks:
+    description:
+      - Stacks that credentials can be limited to, by name. Replaces all current ones.
+      - Each may have C(hosts), C(published_ports), C(max_priority), C(volume_drivers), C(shared) and
+        C(quota). See C(docs/security/stacks.md).
+      - The module warns about a quota that is already exceeded, and about credentials that stop
+        working, also in check mode. It cannot be set when the cluster is created.
+    type: dict
+    version_added: 0.4.0
   identity_providers:
     description:
       - OpenID Connect providers with which people and pipelines sign in. Replaces the current list.
@@ -487,6 +496,7 @@ SETTINGS = (
     "trusted_proxies",
     "ingress",
     "notifications",
+    "stacks",
     "identity_providers",
     "mesh_mtu",
     "heartbeat_interval",
@@ -567,6 +577,7 @@ def main() -> None:
                     "delay": {"type": "str"},
                 },
             },
+            "stacks": {"type": "dict"},
             "identity_providers": {"type": "list", "elements": "dict"},
             "mesh_mtu": {"type": "int"},
             "heartbeat_interval": {"type": "str"},
@@ -609,9 +620,8 @@ def _create(module: WarrenModule) -> dict[str, Any]:
     settings, given = parse_cluster(_settings(module.params))
     if module.params["notifications"]:
         raise InvalidInput("needs secrets, so set it once the cluster runs", path="notifications")
-    if module.params["identity_providers"]:
-        message = "is checked by the managers, so set it once the cluster runs"
-        raise InvalidInput(message, path="identity_providers")
+    for name in filter(module.params.get, ("stacks", "identity_providers")):
+        raise InvalidInput("is checked by the managers, so set it once the cluster runs", path=name)
     if hasattr(settings, "protect_nodes") and "protect_nodes" not in given:
         settings = replace(settings, protect_nodes=True)
     node, _fields = parse_node(
@@ -763,6 +773,8 @@ def _expiry(token: dict[str, str]) -> tuple[Any, Any]:
 
 def _settings(params: dict[str, Any]) -> dict[str, Any]:
     given: dict[str, Any] = _without_unset({name: params[name] for name in SETTINGS})
+    if params["stacks"]:  # A stack without settings is null.
+        given["stacks"] = params["stacks"]
     return given
 
 

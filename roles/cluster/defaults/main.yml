@@ -44,6 +44,9 @@ warren_state_backup: {}
 # warren_notification_urls: {ops-chat: "{{ vault_chat_url }}", uptime: "{{ vault_uptime_url }}"}
 # The port of the REST API and the dashboard on managers, such as 7442. 0 disables both.
 warren_gateway_port: 0
+# The stacks that credentials can be limited to, with their grants and quotas. If unset, the cluster is left
+# unchanged, and {} removes them. See docs/security/stacks.md.
+# warren_stacks: {shop: {hosts: [shop.example], quota: {memory: 32GiB}}}
 # The OpenID Connect providers with which people and pipelines sign in. They need the gateway. If unset, the
 # cluster is left unchanged, and [] removes them. See docs/security/single-sign-on.md.
 # warren_identity_providers: []

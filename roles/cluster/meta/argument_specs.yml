@@ -126,6 +126,11 @@ argument_specs:
           docs/operate/scheduled-backups.md.
         type: raw
         default: {}
+      warren_stacks:
+        description: >-
+          The stacks that credentials can be limited to, as in the option C(stacks) of M(warren.core.warren_cluster).
+          If unset, they are left unchanged.
+        type: raw
       warren_identity_providers:
         description: >-
           The OpenID Connect providers with which people and pipelines sign in, as in the option

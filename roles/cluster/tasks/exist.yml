@@ -29,9 +29,11 @@
     raft_port: "{{ warren_cluster_raft_port }}"
     mesh_port: "{{ warren_cluster_mesh_port }}"
     gateway_port: "{{ warren_gateway_port }}"
+    stacks: >-
+      {{ omit if warren_stacks | default('') | string | trim in ['', 'None'] else __cluster_access.warren_stacks }}
     identity_providers: >-
       {{ omit if warren_identity_providers | default('') | string | trim in ['', 'None']
-         else __cluster_identity_providers }}
+         else __cluster_access.warren_identity_providers }}
     heartbeat_interval: "{{ warren_cluster_heartbeat_interval }}"
     node_down_after: "{{ warren_cluster_node_down_after }}"
     task_history: "{{ warren_cluster_task_history }}"
@@ -64,8 +66,8 @@
   when:
     - not ansible_check_mode
     - __cluster_unreachable
-    # A new cluster is created without identity providers, because only a running manager can check them.
-    - not __cluster_missing or (__cluster_identity_providers | length > 0 and not __cluster_restores)
+    # A new cluster is created without stacks and identity providers, because only a running manager can check them.
+    - not __cluster_missing or (__cluster_access.values() | select | list | length > 0 and not __cluster_restores)
 
 - name: Create join tokens
   warren.core.warren_cluster:

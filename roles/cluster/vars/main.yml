@@ -21,8 +21,8 @@ __cluster_options: >-
             warren_trusted_proxies=[], warren_ingress_settings={}, warren_acme_dns=[], warren_acme_wildcards=[],
             warren_cluster_extra_task_networks=[], warren_node_border=false, warren_agent_config={},
             warren_state_backup={}) }}
-__cluster_identity_providers: >-
-  {{ lookup('warren.core.answers', warren_identity_providers=[]).warren_identity_providers }}
+__cluster_access: >-
+  {{ lookup('warren.core.answers', warren_stacks={}, warren_identity_providers=[]) }}
 __cluster_units: >-
   {{ (['warren-manager.service'] if __cluster_is_manager else []) + ['warren-worker.service'] }}
 __cluster_agent_python: /opt/warren/venv/bin/python

@@ -39,6 +39,20 @@ CHANGED = {
     "warren_cluster_protect_nodes": True,
     "warren_cluster_mesh_mtu": 1380,
     "warren_gateway_port": 7542,
+    "warren_stacks": {
+        "team": {
+            "hosts": ["team.example"],
+            "published_ports": ["8100-8199"],
+            "max_priority": "high",
+            "volume_drivers": ["nfs"],
+            "shared": {
+                **{key: ["common"] for key in ("secrets", "configs", "volumes", "services")},
+                "backup_targets": ["offsite"],
+                "images": ["base"],
+            },
+            "quota": {"cpus": 2.0, "memory": "1GiB", "tasks": 9},
+        }
+    },
     "warren_identity_providers": [
         {
             "name": "staff",
@@ -49,7 +63,7 @@ CHANGED = {
             "user_claim": "email",
             "valid": "2h",
             "ca_certificate": "",
-            "rules": [{"when": "'shop' in claims.groups", "role": "viewer", "stacks": []}],
+            "rules": [{"when": "'shop' in claims.groups", "role": "viewer", "stacks": ["team"]}],
         }
     ],
     "warren_trusted_proxies": [f"{SUBNET[0]}/30"],
@@ -77,7 +91,13 @@ def as_variables(settings: dict[str, Any]) -> dict[str, Any]:
     """Names the settings of a cluster as the inventory does."""
     acme = dict(settings["acme"])
     zones = acme.pop("dns_zones")
-    without_prefix = ("gateway_port", "identity_providers", "notifications", "trusted_proxies")
+    without_prefix = (
+        "gateway_port",
+        "identity_providers",
+        "notifications",
+        "stacks",
+        "trusted_proxies",
+    )
     return {
         f"warren_{name}" if name in without_prefix else f"warren_cluster_{name}": value
         for name, value in settings.items()
