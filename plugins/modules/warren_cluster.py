@@ -212,8 +212,8 @@ options:
   stacks:
     description:
       - Stacks that credentials can be limited to, by name. Replaces all current ones.
-      - Each may have C(hosts), C(published_ports), C(max_priority), C(volume_drivers), C(shared) and
-        C(quota). See C(docs/security/stacks.md).
+      - Each may have C(hosts), C(published_ports), C(max_priority), C(volume_drivers), C(shared)
+        and C(quota). See C(docs/security/stacks.md).
       - The module warns about a quota that is already exceeded, and about credentials that stop
         working, also in check mode. It cannot be set when the cluster is created.
     type: dict
