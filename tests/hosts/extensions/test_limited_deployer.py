@@ -16,7 +16,10 @@ from tests.harness.shared import FLEET, INVENTORY, REGISTRY
 OWN, OTHER = "team", "others"
 WARREN = (sys.executable, "-m", "warren.cli.main")
 LIMITS = {"resources": {"limits": {"memory": "64MiB"}}}
-SERVER = "echo started; echo page > /tmp/index.html; exec busybox httpd -f -p 80 -h /tmp"
+SERVER = """
+echo started; busybox mkdir /page; echo page > /page/index.html
+exec busybox httpd -f -p 80 -h /page
+"""
 WEB = {
     "image": f"{REGISTRY}/hello:1",
     "command": ["busybox", "sh", "-c", SERVER],
@@ -59,9 +62,9 @@ def team(tmp_path_factory):
 
 def test_it_enters_and_reads_only_its_own_tasks(team, tmp_path):
     def commands(name):
-        yield "exec", name, "--", "busybox", "cat", "/tmp/index.html"
+        yield "exec", name, "--", "busybox", "cat", "/page/index.html"
         yield "logs", name
-        yield "cp", f"{name}.1:/tmp/index.html", str(tmp_path / "page")
+        yield "cp", f"{name}.1:/page/index.html", str(tmp_path / "page")
 
     executed, logs, _ = (run(*WARREN, *each, env=team) for each in commands(f"{OWN}-web"))
     denied = [run(*WARREN, *each, env=team, code=1) for each in commands(f"{OTHER}-web")]
