@@ -46,7 +46,6 @@ CHANGED: dict[str, Any] = {
     "acme.wildcards": ["*.apps.corp.example"],
     "acme.profile": "shortlived",
     "notifications.delay": "2m",
-    "stacks": {"shop": {"hosts": ["shop.example"], "quota": {"memory": "1GiB"}}},
     "trusted_proxies": ["192.0.2.0/24"],
     "ingress.proxy_protocol_from": ["2001:db8::/32"],
     "ingress.health_path": "/edge-health",
@@ -70,16 +69,15 @@ REFUSED: dict[str, tuple[Any, Any]] = {
 """The current value and another one for each setting that is fixed at creation."""
 NEED_SECRETS = ("notifications.channels", "notifications.heartbeat_secret", "state_backup")
 """The settings that the tests of notifications and backups change."""
-NEED_GATEWAY = ("identity_providers",)
+OF_ACCESS = ("identity_providers", "stacks")
+"""The settings that the tests of sign-ins and of stacks change."""
 STATE = a_cluster_state(nodes=[M1], services=[a_service(ports=(Port(target=80, published=8080),))])
 NEED_HOOK = ("acme.dns_zones", "acme.wildcards")
 WITH_HOOK = a_cluster_state(nodes=[M1], acme=AcmeSettings(dns_hook="/bin/hook"))
 
 
 def test_every_setting_is_listed() -> None:
-    assert sorted(_paths(ClusterSpec())) == sorted(
-        [*CHANGED, *REFUSED, *NEED_SECRETS, *NEED_GATEWAY]
-    )
+    assert sorted(_paths(ClusterSpec())) == sorted([*CHANGED, *REFUSED, *NEED_SECRETS, *OF_ACCESS])
 
 
 @pytest.mark.parametrize("path", CHANGED)
