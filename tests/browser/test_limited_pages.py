@@ -8,7 +8,7 @@ from playwright.async_api import Browser, expect
 from tests.browser.browser import tab
 from tests.browser.checks import check_page
 from tests.browser.hosts import hosts
-from tests.browser.scenes import change, until
+from tests.browser.scenes import change, sign_in, until
 from tests.harness.stacks import PAY, PRIVATE, STACKS, objects_of
 from tests.unit.manager.gateway.gateway_kit import a_site
 
@@ -49,6 +49,9 @@ async def test_every_page_works_and_shows_only_the_stack(chrome: Browser) -> Non
             await expect(
                 page.get_by_text("team is limited to the stack shop").first
             ).to_be_visible()
+        async with tab(chrome, await sign_in(site)) as opened:
+            await opened.page.get_by_role("link", name="Access", exact=True).click()
+            await expect(opened.page.get_by_text("limited to shop")).to_be_visible()
 
     assert {"/services", "/tasks", "/events"} <= set(menu)
     assert not {"/audit", "/access", "/security", "/cluster"} & set(menu)

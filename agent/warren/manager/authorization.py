@@ -214,9 +214,8 @@ def require_registry_access(
     if not (container.registry_secret or container.registry_auth):
         return
     if (scope := caller.scope) is not None:
-        for action in stack_writes.grants_for(scope, name).usable(
-            "secret", container.registry_secret
-        ):
+        grants = stack_writes.grants_for(scope, name)
+        for action in grants.usable("secret", container.registry_secret):
             raise scope.denial(action)
     if PLANNER in caller.roles and not registry_credentials.is_in_use(state, container):
         registry = registries.registry_of(container.image)

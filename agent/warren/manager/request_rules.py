@@ -237,7 +237,7 @@ RULES: Mapping[str, Rule] = {
     **_same(
         Rule({"service": "service"}),
         "GetRollout WatchRollout GetHistory PromoteRollout PauseRollout ResumeRollout AbortRollout "
-        "RollBackService SetStopTimeout RunJob CancelRun GetRun ListRuns WatchRun",
+        "RollBackService SetStopTimeout RunJob CancelRun GetRun WatchRun",
     ),
     **_same(
         Rule({"service": "service", "stack": "stack"}), "RestartService StopService StartService"
@@ -261,6 +261,7 @@ RULES: Mapping[str, Rule] = {
     "StopTask": Rule({"task": "task"}),
     "Logs": Rule({"service": "service", "task": "task", "stack": "stack"}),
     "ListRollouts": Rule({"service": "service"}, {"rollouts": _owned("service")}),
+    "ListRuns": Rule({"service": "service"}, {"runs": _owned("service")}),
     "Events": Rule({"service": "service"}, {"": _owned("service")}),
     "ListIdentities": Rule({"service": "service"}, {"identities": _owned("service")}),
     "GetIdentityCa": Rule(trim=lambda _, view: view.ClearField("warnings")),

@@ -120,7 +120,8 @@ class ClusterSpec:
         """The settings without those that only the managers' API reads."""
         if not (self.stacks or self.identity_providers):
             return self
-        return replace(self, stacks={}, identity_providers=())
+        has_any = self.stacks or self.identity_providers
+        return replace(self, stacks={}, identity_providers=()) if has_any else self
 
     @property
     def effective_link_network(self) -> str:

@@ -1,6 +1,6 @@
 """Selects the tasks that a log request covers, including their later replacements."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -23,6 +23,8 @@ class LogSelector:
     task_id: str = ""
     container: str = ""
     """The name of a sidecar that the tasks must have."""
+    allows: Callable[[str], bool] = lambda _: True
+    """Says whether the caller may read a service that joins the stack."""
 
     def tasks(self, state: "ClusterState") -> list[Task]:
         """Returns the selected tasks that have or had a node."""
@@ -43,7 +45,8 @@ class LogSelector:
 
         if not self.stack:
             return [self.service]
-        return sorted(each.spec.name for each in provenances.services_of_stack(state, self.stack))
+        members = provenances.services_of_stack(state, self.stack)
+        return sorted(filter(self.allows, (each.spec.name for each in members)))
 
     def is_finished(self, state: "ClusterState") -> bool:
         """Returns whether no further task can be selected."""

@@ -5,8 +5,9 @@ actions need no check. A write is refused only if it raises a sum that then exce
 rollback never is.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from operator import is_
 from typing import NamedTuple
 
 from warren.core.admission import permissions
@@ -27,6 +28,14 @@ _NOTHING = StackQuota()
 
 class _Target(NamedTuple):
     node: Node
+
+
+@dataclass(frozen=True, slots=True)
+class _Usages:
+    """The cached result of `usages`, which every request for the cluster's view needs."""
+
+    inputs: tuple[object, ...] = ()
+    result: tuple[StackUsage, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,10 +72,12 @@ def takes_quota(state: ClusterState, command: c.Command) -> bool:
 
 def usages(state: ClusterState, stacks: Mapping[str, StackSettings]) -> tuple[StackUsage, ...]:
     """Returns what each of these stacks asks for, sorted by name."""
+    inputs, known = (stacks, state.services, state.nodes), state.cache.newest(_Usages)
+    if known.inputs and all(map(is_, known.inputs, inputs)):
+        return known.result
     used = _used(state, stacks) if stacks else {}
-    return tuple(
-        StackUsage(stack=name, used=used[name], quota=stacks[name].quota) for name in sorted(stacks)
-    )
+    result = (StackUsage(stack=n, used=used[n], quota=stacks[n].quota) for n in sorted(stacks))
+    return state.cache.keep(_Usages(inputs, tuple(result))).result
 
 
 def warnings(found: Iterable[StackUsage]) -> Iterator[str]:
@@ -146,7 +157,7 @@ def _growth(changes: list[_Change], resource: str) -> float:
     return round(float(growth), 6)
 
 
-def _used(state: ClusterState, stacks: Mapping[str, object] | set[str]) -> dict[str, StackQuota]:
+def _used(state: ClusterState, stacks: Collection[str]) -> dict[str, StackQuota]:
     found: dict[str, list[StackQuota]] = {name: [] for name in stacks}
     for name, service in state.services.items():
         if (stack := stack_of(name, stacks)) and not service.removing:

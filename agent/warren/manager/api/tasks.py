@@ -3,6 +3,7 @@
 import logging
 from collections.abc import AsyncGenerator, Iterable, Sequence
 from contextlib import aclosing
+from dataclasses import replace
 from datetime import UTC, timedelta
 
 from warren.api import warren_pb2
@@ -47,6 +48,8 @@ class TasksApi:
         follow = request.follow and lasts != timedelta()
         state = await self._context.store.barrier()
         selector, tasks = _log_sources(state, request)
+        if caller.scope is not None:
+            selector = replace(selector, allows=caller.scope.owns)
         reader = LogStreamOpener(self._context, self._sessions, request, tasks, follow=follow)
         streams = reader.open_streams()
         if streams or (follow and not reader.unread_tasks()):

@@ -4,6 +4,7 @@ tests/contract/manager/test_stack_limits.py calls every method with another stac
 """
 
 import json
+from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from datetime import timedelta
 from typing import get_args, get_type_hints
@@ -224,6 +225,21 @@ def test_an_owner_does_not_bring_a_service_into_the_stack(shop, operator):
     ] == ["read service outside: its name must start with shop-"] * 2
 
 
+def test_followed_logs_leave_out_a_service_that_gets_the_owner_later(shop, operator, manager):
+    names = ("shop-web", "outside", "shop-last")
+    manager.hosts.log_lines += [
+        warren_pb2.LogLine(task_id=f"{n}.1", line=n.encode()) for n in names
+    ]
+    apply(operator, Ownership(owner="shop"), services=[WEB])
+    lines = shop._stream("Logs", warren_pb2.LogsRequest(stack="shop", follow=True), 20)
+    first = next(lines)
+
+    for name in names[1:]:
+        apply(operator, Ownership(owner="shop"), services=[{**WEB, "name": name}])
+
+    assert [first.line, next(lines).line] == [b"shop-web", b"shop-last"]
+
+
 def test_a_service_without_a_name_is_denied_like_any_other(shop):
     request = warren_pb2.ApplyDeclarationRequest()
     spec = request.services.add(fields=["image", "registry_secret"]).spec
@@ -291,6 +307,20 @@ def test_a_pushed_image_needs_a_name_in_the_stack(shop, tmp_path, name):
     found = denial(lambda: shop.push_image(an_image(tmp_path), name))
 
     assert found == f"change image {name}: its name must start with shop-"
+
+
+@pytest.mark.parametrize("name", ["", "@", ":", "/", "Shop-web", "sha256:" + "0" * 64, "shop-é"])
+def test_a_malformed_image_name_is_no_internal_error(shop, name):
+    with suppress(PermissionDenied, InvalidInput):
+        assert not shop.delete_pushed_image(name)
+
+
+def test_the_runs_of_all_jobs_are_those_of_the_stack(shop, operator):
+    apply(shop, **objects_of("shop", "1"))
+    for name in ("pay-job", "shop-job"):
+        operator.run_job(name)
+
+    assert [each.service for each in shop.list_runs()] == ["shop-job"]
 
 
 def test_a_push_cannot_replace_an_image_that_another_stack_pulls(shop, operator, tmp_path):

@@ -31,6 +31,7 @@ function stateOf({revoked, expires_at: expiry}) {
 const COLUMNS = [
   ["User", each => html`<a href=${`/audit${query({by: each.name})}`} title="Changes by this user">${each.name}</a>`],
   ["Role", each => html`${each.role}
+    ${each.stacks && html`<div class="quiet">limited to ${each.stacks.join(", ")}</div>`}
     ${each.controls && html`<div class="quiet">controls ${each.controls.join(", ")}</div>`}`],
   ["Kind", each => each.kind],
   ["State", stateOf],
