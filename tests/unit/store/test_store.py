@@ -16,6 +16,7 @@ from warren.model.custom_resources import (
     CustomResourceSpec,
 )
 from warren.model.errors import Conflict, DeadlineExceeded, NotFound, Unavailable
+from warren.model.identity_providers import UsedToken
 from warren.model.image_names import full_name
 from warren.model.image_tags import ImageTag, key
 from warren.model.notifications import ReceiverStatus
@@ -169,6 +170,7 @@ async def test_a_snapshot_holds_the_whole_state() -> None:
         secret_keys=encryption.new_keys("c1", NOON),
         edge_problems={"shop on w1": "port 80 is taken"},
         receivers={"chat": ReceiverStatus(error="HTTP status 429")},
+        used_tokens={"0a": UsedToken(digest="0a", kept_until=NOON)},
         audit=AuditLine(number=1, line="{}"),
         images={"sha256:1": PushedImage(digest="sha256:1", holders=("w1",), pushed_at=NOON)},
         image_tags={
