@@ -50,7 +50,9 @@ def check_plan(method: Method, request: Any, user: str) -> None:
     if PLANNER not in method.callers:
         method, request = _unwrapped(method, request)
         if not (getattr(request, "dry_run", False) or getattr(request, "try_policies", False)):
-            raise PermissionDenied(f"{user} is a planner, and can only dry-run {method.name}")
+            raise PermissionDenied(
+                f"{user} is a planner, and can call {method.name} only with --dry-run or --check"
+            )
 
 
 def has_dry_run(method: Method) -> bool:

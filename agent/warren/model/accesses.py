@@ -181,8 +181,10 @@ def limited_stacks(
         raise InvalidInput(message, path=path)
     for stack in found:
         if stack not in configured:
-            message = f"the cluster's settings have no stack {stack!r}; add it to warren_stacks"
-            raise InvalidInput(message, path=path)
+            remedy = "add it to warren_stacks, or run warren stack configure"
+            raise InvalidInput(
+                f"the cluster's settings have no stack {stack!r}; {remedy}", path=path
+            )
     return found
 
 

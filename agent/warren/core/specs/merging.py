@@ -96,10 +96,11 @@ def _serialize(
 
 
 def _is_empty_element_field(path: tuple[str | int, ...], one: Any, other: Any) -> bool:
-    """Returns whether this is an empty field of an added or removed list element, which is not
-    shown.
+    """Returns whether this is an empty field of an added or removed list element or stack, which
+    is not shown.
     """
-    return any(isinstance(step, int) for step in path) and not one and not other
+    is_element = path[0] == "stacks" or any(isinstance(step, int) for step in path)
+    return is_element and not one and not other
 
 
 def _differences(

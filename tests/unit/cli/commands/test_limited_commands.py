@@ -124,7 +124,8 @@ def test_settings_change_one_at_a_time(succeed, teams):
 
     pay = json.loads(succeed("cluster", "info", "-o", "json").out)["stacks"]["pay"]
     assert (pay["hosts"], pay["shared"]["secrets"], pay["quota"]["tasks"]) == ([], ["a", "b"], 1)
-    assert "stacks.pay" in dry.out
+    assert "stacks.pay.hosts  [pay.example] ->" in dry.out
+    assert "(changed)" not in dry.out
     assert "the stack pay has 2 tasks, above its quota of 1 task;" in lowered.err
     assert [line.split()[:3] for line in succeed("stack", "quotas").out.splitlines()] == [
         ["STACK", "TASKS", "CPUS"],

@@ -23,7 +23,9 @@ def test_a_planner_gets_the_plan_of_a_deployer(user, manager, stacks):
     assert [(each.changes, each.warnings) for each in planned.services] == [
         (each.changes, each.warnings) for each in expected.services
     ]
-    with pytest.raises(PermissionDenied, match="pr is a planner, and can only dry-run ApplyDecl"):
+    with pytest.raises(
+        PermissionDenied, match="pr is a planner, and can call ApplyDeclaration only"
+    ):
         apply(planner, **sections)
     assert manager.state.index == index
 
