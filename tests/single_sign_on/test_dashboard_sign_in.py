@@ -77,14 +77,16 @@ async def test_removing_the_provider_signs_the_browser_out(page: Page, provider,
 
     await configure(site)
 
-    await expect(page.get_by_role("alert")).to_contain_text("staff:anna@shop.example was revoked")
+    await expect(page.locator(".sign-in").get_by_role("alert")).to_contain_text(
+        "staff:anna@shop.example was revoked"
+    )
     await expect(page.get_by_role("button")).to_have_text(["Sign in"])
 
 
 async def test_a_denial_names_the_claim(page: Page, provider, site) -> None:
     await sign_in(page, provider, "nina")
 
-    await expect(page.get_by_role("alert")).to_contain_text(
+    await expect(page.locator(".sign-in").get_by_role("alert")).to_contain_text(
         "no rule of provider staff admits staff:nina@shop.example; rule 1 cannot be evaluated: the "
         "claim groups is missing"
     )
@@ -111,7 +113,7 @@ async def test_the_answer_to_another_request_is_refused(
 
     await sign_in(page, provider, "vera")
 
-    await expect(page.get_by_role("alert")).to_contain_text(message)
+    await expect(page.locator(".sign-in").get_by_role("alert")).to_contain_text(message)
     assert logins(site) == []
 
 
@@ -125,6 +127,6 @@ async def test_the_error_of_a_provider_is_shown_as_text(page: Page, provider, si
 
     await page.get_by_role("button", name="Sign in with staff").click()
 
-    await expect(page.get_by_role("alert")).to_have_text(
+    await expect(page.locator(".sign-in").get_by_role("alert")).to_have_text(
         "Provider staff refused the sign-in: <b>no</b>."
     )
