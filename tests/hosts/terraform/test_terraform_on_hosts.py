@@ -97,6 +97,8 @@ def test_apply_drift_import_rollback_and_destroy(
     tofu.write(EXAMPLE.replace("replicas  = 2", 'replicas = 2, command = ["busybox", "false"]'))
     assert "rolled back to revision 1" in tofu.fail("apply", "-auto-approve")
     assert tofu.plan().actions == {SHOP: "update"}
+    # Until the failed task has stopped, a plan has an update that waits for the service.
+    wait_until(lambda: client.get_service("shop").status.converged, seconds=60)
     assert tofu.plan(EXAMPLE).actions == {}
 
 
