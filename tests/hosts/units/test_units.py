@@ -23,7 +23,8 @@ TESTS = {
         # These call the programs of transient units in their own process.
         "--ignore=tests/unit/drivers/volumes/moving",
         "--ignore=tests/unit/drivers/volumes/test_directory_moves.py",
-        # Only managers use this driver. The suite notifications runs it in their unit.
+        # Only managers use these. The suites identity_providers and notifications run them there.
+        "--ignore=tests/unit/drivers/test_oidc_client.py",
         "--ignore=tests/unit/drivers/test_notification_sender.py",
         # Hosts have no Hypothesis.
         "--ignore=tests/unit/drivers/balancer/test_balancer_plan.py",
