@@ -17,7 +17,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import suppress
 from datetime import timedelta
 from functools import cache, partial
-from itertools import pairwise
+from itertools import accumulate, pairwise
 from typing import Any
 
 from warren.client import Client, declaration_files, restarts, rollouts, runs, waits, watching
@@ -46,6 +46,7 @@ from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import replace
 from warren.model.routes import NamedRoute, Route
 from warren.model.services import MountSpec, ServiceSpec
+from warren.model.stack_settings import StackQuota
 from warren.model.tasks import DesiredState, TaskState
 from warren.model.units import format_duration
 from warren.model.views import Change, ServiceApplied, ServiceView, VolumeApplied
@@ -233,14 +234,35 @@ def wait_timeout(converted: ConvertedProject, planned: DeclarationApplied) -> ti
     return deadline + converted.wait_timeout
 
 
-def with_starts(
-    client: Client, converted: ConvertedProject, planned: DeclarationApplied
+def preview(
+    client: Client,
+    converted: ConvertedProject,
+    declaration: Declaration,
+    ownership: Ownership,
+    planned: DeclarationApplied,
+    *,
+    foresee: bool = False,
 ) -> DeclarationApplied:
-    """Adds the starts and restarts of `apply` to the result of a dry run, and checks them."""
+    """Checks the steps of `apply`, and adds its starts and restarts to the result of a dry run."""
     side_effects.check(client, converted.selection, planned)
+    check = partial(client.apply_declaration, ownership=ownership, dry_run=True, foresee=foresee)
+    order = waves.waves((e.spec.name for e in declaration.services), converted.dependencies)
+    if planned.changed and len(order) > 1 and _has_quota(client):
+        # A service may grow in an earlier wave than the one in which another makes room.
+        for deployed in accumulate(order[:-1]):
+            released = handovers.releases(planned.services, deployed)
+            try:
+                check(_first_wave(declaration, planned, deployed, released))
+            except FailedPrecondition as error:
+                later = "the services that depend on others change later, so shrink those first"
+                raise FailedPrecondition(f"{error}; {later}") from None
     planned = side_effects.added_to(planned, converted.selection)
     names = [each["name"] for each in converted.sections["services"]]
     return start_exited(client, converted, planned, names, dry_run=True)
+
+
+def _has_quota(client: Client) -> bool:
+    return any(each.quota != StackQuota() for each in client.get_cluster().quotas)
 
 
 def start_exited(

@@ -166,7 +166,8 @@ def apply(
     from warren.compose import deploy
 
     planned = client.apply_declaration(declaration, ownership, dry_run=True, foresee=check)
-    plan = deploy.with_starts(client, projects[0], planned)  # Fails before anything has changed.
+    # This fails before anything has changed.
+    plan = deploy.preview(client, projects[0], declaration, ownership, planned, foresee=check)
     if check:
         return plan
     timeout = timedelta(seconds=module.params["wait_timeout"])

@@ -97,6 +97,33 @@ def test_a_team_runs_its_compose_project_and_sees_nothing_else(succeed, teams, m
     assert [name for name, each in manager.state.volumes.items() if not each.removing] == ["pay-x"]
 
 
+@pytest.mark.parametrize("dry_run", [(), ("--dry-run",)])
+@pytest.mark.parametrize(
+    ("scale", "code"), [("a=2 b=1 c=1", 1), ("a=1 b=2 c=1", 1), ("a=0 b=2 c=2", 0)]
+)
+def test_each_wave_of_a_project_must_fit_the_quota(
+    warren, succeed, teams, manager, scale, code, dry_run
+):
+    services = {
+        "a": {"image": "stays-db:1", "environment": {"A": "1"}},
+        "b": {"image": "stays-web:1", "depends_on": ["a"]},
+        "c": {"image": "stays-web:1", "depends_on": ["b"], "deploy": {"replicas": 2}},
+    }
+    Path("compose.yaml").write_text(json.dumps({"name": "shop", "services": services}))
+    succeed("stack", "configure", "shop", "--quota-tasks", "4")
+    succeed("compose", "up", "--context", "team")
+    services["a"]["environment"] = {"A": "2"}
+    Path("compose.yaml").write_text(json.dumps({"name": "shop", "services": services}))
+    before = {name: each.spec for name, each in manager.state.services.items()}
+
+    flags = [f"--scale={each}" for each in scale.split()]
+    ran = warren("compose", "up", "--context", "team", *flags, *dry_run)
+
+    after = {name: each.spec for name, each in manager.state.services.items()}
+    assert (ran.code, after == before) == (code, bool(code or dry_run)), ran.err
+    assert ("would need 5 tasks, but its quota is 4 tasks" in ran.err) == bool(code)
+
+
 @pytest.mark.parametrize(
     ("words", "expected"),
     [

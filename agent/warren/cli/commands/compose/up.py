@@ -87,7 +87,7 @@ def up(options: Options) -> int:
         planned = client.apply_declaration(declaration, ownership, dry_run=True)
         if options.wait_timeout is None:
             options.wait_timeout = compose_deploying.wait_timeout(converted, planned)
-        plan = compose_deploying.with_starts(client, converted, planned)
+        plan = compose_deploying.preview(client, converted, declaration, ownership, planned)
         if options.dry_run:
             return apply.show_plan(options, plan)
         _print_plan(options, plan)
