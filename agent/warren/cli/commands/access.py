@@ -1,7 +1,6 @@
 """`warren access`: issues, lists and revokes user credentials."""
 
 import argparse
-import sys
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from difflib import get_close_matches
@@ -110,12 +109,15 @@ def role_text(access: Access) -> str:
 
 
 def report_stacks(client: "Client", options: Options) -> None:
-    """Lists the objects that a new credential reaches, on stderr because stdout may be the key."""
+    """Lists the objects that a new credential will reach, on stderr because stdout may be the key.
+
+    Call it before the credential is issued, which a failure here would otherwise lose.
+    """
     from warren.client import issuing
 
     if options.stack:
         found = ", ".join(issuing.objects_in(client, options.stack)) or "no objects yet"
-        print(f"limited to {', '.join(options.stack)}: {found}", file=sys.stderr)
+        common.print_stderr(f"limited to {', '.join(options.stack)}: {found}")
 
 
 def can(options: Options) -> int:
@@ -176,6 +178,7 @@ def issue(options: Options) -> int:
         raise InvalidInput("file already exists", path=options.file)
     with common.client(options) as client:
         role = AccessRole(options.role)
+        report_stacks(client, options)
         context = issuing.issue(
             client,
             options.user,
@@ -185,7 +188,6 @@ def issue(options: Options) -> int:
             not_after=options.until,
             stacks=options.stack,
         )
-        report_stacks(client, options)
     if file is not None:
         issuing.write(file, context)
         return common.show_result(options, {"file": options.file})

@@ -1,7 +1,6 @@
 """`warren cluster update`: changes the cluster's networks, identity lifetime and ingress."""
 
 import argparse
-import sys
 from typing import TYPE_CHECKING, Any
 
 from warren.cli import common, deploy
@@ -81,7 +80,7 @@ def apply(options: Options, client: "Client", settings: dict[str, Any], version:
     spec, fields = parse_cluster(settings)
     applied = client.apply_cluster(spec, fields, expected_version=version, dry_run=options.dry_run)
     for warning in applied.warnings:
-        print(f"warning: {warning}", file=sys.stderr)
+        common.print_stderr(f"warning: {warning}")
     if options.output != "table":
         return common.show_data(options, deploy.change_data(applied))
     print(f"{applied.after.name}: {deploy.result_status(applied)}{common.dry_run_mark(options)}")

@@ -47,6 +47,7 @@ def create(options: Options) -> int:
 
     role = AccessRole(options.role)
     with common.client(options) as client:
+        access.report_stacks(client, options)
         created = client.create_token(
             options.name,
             role=role,
@@ -55,7 +56,6 @@ def create(options: Options) -> int:
             not_after=options.until,
             stacks=options.stack,
         )
-        access.report_stacks(client, options)
     if options.output != "table":
         return common.show_data(
             options, {**credential_reports.access(created.access), "token": created.text}

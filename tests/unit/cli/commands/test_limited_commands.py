@@ -4,8 +4,10 @@ import json
 from pathlib import Path
 
 import pytest
+from warren.client import issuing
 from warren.client.client import connect
 from warren.model.accesses import AccessRole
+from warren.model.errors import Unavailable
 
 from tests.harness.stacks import PAY, apply, context_for
 
@@ -174,3 +176,18 @@ def test_issuing_lists_the_objects_that_a_credential_reaches(succeed, teams):
     assert token.out.count("\n") == 1
     assert succeed("access", "can", "ci").out.splitlines()[1:] == [f"  {each}" for each in objects]
     assert "viewer (stacks pay, shop)" in succeed("access", "ls").out
+
+
+@pytest.mark.parametrize("words", ["access issue", "token create"])
+def test_no_credential_is_issued_if_its_objects_cannot_be_listed(
+    warren, teams, manager, monkeypatch, words
+):
+    def fail(*_):
+        raise Unavailable("the cluster has no leader")
+
+    monkeypatch.setattr(issuing, "objects_in", fail)
+    before = set(manager.state.accesses)
+
+    ran = warren(*words.split(), "ci", "--role", "deployer", "--stack", "shop")
+
+    assert ("the cluster has no leader" in ran.err, set(manager.state.accesses)) == (True, before)
