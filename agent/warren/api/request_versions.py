@@ -75,7 +75,7 @@ def supported_by(cluster: ClusterView) -> int:
 
 def fits(request: Any, version: int) -> bool:
     """Returns whether managers of this version understand everything in the request."""
-    return next(_newer_parts(_unwrapped(request), version), None) is None
+    return next(_newer_parts(unwrapped(request), version), None) is None
 
 
 def fit(request: Any, version: int) -> None:
@@ -84,7 +84,7 @@ def fit(request: Any, version: int) -> None:
     A newer field that is only reset to its default is removed from the given fields. The leader
     would reject its name, and no stored object can have another value.
     """
-    inner = _unwrapped(request)
+    inner = unwrapped(request)
     for path, given in list(_newer_parts(inner, version)):
         if given is None:
             raise upgrade_needed(path)
@@ -93,7 +93,7 @@ def fit(request: Any, version: int) -> None:
         request.request = inner.SerializeToString()
 
 
-def _unwrapped(request: Any) -> Any:
+def unwrapped(request: Any) -> Any:
     """Returns the request that a conditional write carries as bytes, or the request itself."""
     if isinstance(request, warren_pb2.ConditionalWriteRequest) and request.method in _METHODS:
         kind = message_factory.GetMessageClass(_METHODS[request.method].input_type)

@@ -9,9 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from google.protobuf import message_factory
-
-from warren.api import warren_pb2
+from warren.api import request_versions, warren_pb2
 from warren.api.methods import BY_NAME, DEPLOYER, PLANNER, Method
 from warren.core.admission import permissions
 from warren.core.stacks import writes
@@ -114,8 +112,7 @@ def _unwrapped(method: Method, request: Any) -> tuple[Method, Any]:
         return method, request
     if request.method not in _SCHEMA:
         return method, request
-    kind = message_factory.GetMessageClass(_SCHEMA[request.method].input_type)
-    return BY_NAME[method.service, request.method], kind.FromString(request.request)
+    return BY_NAME[method.service, request.method], request_versions.unwrapped(request)
 
 
 def _values(message: Any, path: str) -> Iterator[Any]:

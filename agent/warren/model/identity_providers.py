@@ -1,5 +1,7 @@
 """Defines the OpenID Connect providers whose tokens are exchanged for short credentials."""
 
+import base64
+import hashlib
 import re
 from collections.abc import Iterable
 from contextlib import suppress
@@ -86,6 +88,16 @@ def is_withdrawn(access: Access, providers: Iterable[IdentityProvider]) -> bool:
     )
 
 
+def authorization_parameters(scopes: Iterable[str], verifier: str) -> dict[str, str]:
+    """Returns the scope and the PKCE challenge (RFC 7636) of an authorization request."""
+    challenge = base64.urlsafe_b64encode(hashlib.sha256(verifier.encode()).digest())
+    return {
+        "scope": " ".join(dict.fromkeys(("openid", *scopes))),
+        "code_challenge": challenge.decode().rstrip("="),
+        "code_challenge_method": "S256",
+    }
+
+
 def url_problem(url: str) -> str:
     """Returns why a provider must not have this URL, or an empty string."""
     try:
@@ -94,14 +106,15 @@ def url_problem(url: str) -> str:
         host.encode("idna")
     except ValueError:
         return "has an invalid host or port"
-    if parts.scheme != "https" and not (parts.scheme == "http" and _is_loopback(host)):
+    if parts.scheme != "https" and not (parts.scheme == "http" and is_loopback(host)):
         return "must start with https://; only a loopback address may use http://"
     if not re.fullmatch(r"[!-~]+", url) or "@" in parts.netloc:
         return "must be ASCII without spaces, a user name or a password"
     return "" if host and port != 0 else "has an invalid host or port"
 
 
-def _is_loopback(host: str) -> bool:
+def is_loopback(host: str) -> bool:
+    """Returns whether a URL's host is this machine, the only one that may be used without TLS."""
     with suppress(ValueError):
         return ip_address(host).is_loopback
     return host == "localhost"

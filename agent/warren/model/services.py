@@ -532,6 +532,11 @@ class ServiceSpec(TaskTemplate):
         return self.mode is ServiceMode.JOB
 
     @property
+    def max_replicas(self) -> int:
+        """The most replicas that the service can get without another request."""
+        return max(self.replicas, self.autoscale.max if self.autoscale is not None else 0)
+
+    @property
     def receives(self) -> bool:
         """True if the cluster forwards connections to the service's tasks."""
         return bool(self.ports) or self.open_ports

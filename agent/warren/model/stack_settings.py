@@ -75,11 +75,6 @@ class StackUsage:
     quota: StackQuota = StackQuota()
 
 
-def contains(stack: str, name: str) -> bool:
-    """Returns whether an object with this name is in the stack."""
-    return name.startswith(stack) and name[len(stack) : len(stack) + 1] in ("", "-")
-
-
 def stack_of(name: str, stacks: Container[str]) -> str:
     """Returns the one of `stacks` that contains the name, or an empty string."""
     while name and name not in stacks:

@@ -4,8 +4,6 @@ The code flow uses PKCE and a loopback port (RFC 8252). Its nonce names the new 
 stolen token is useless. The device flow (RFC 8628) works with a browser on another machine.
 """
 
-import base64
-import hashlib
 import queue
 import secrets
 import time
@@ -18,11 +16,10 @@ from threading import Thread
 from typing import Any
 from urllib.parse import parse_qsl, urlencode
 
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-
 from warren.client.login import web
 from warren.client.login.gateway import Proof, Provider
 from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unauthenticated
+from warren.model.identity_providers import authorization_parameters
 from warren.pki import certificates
 
 WAIT_SECONDS = 600
@@ -53,14 +50,13 @@ class Flow:
     def in_browser(self, port: int, *, opens: bool) -> Proof:
         """Runs the code flow. Port 0 selects a free port."""
         state, endpoint = secrets.token_urlsafe(), self._endpoint("authorization_endpoint")
-        public = certificates.load_key(self._key).public_key()
-        key_info = public.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
+        nonce = certificates.requested_key_digest(certificates.signing_request(self._key, "login"))
         with _callbacks(port, state) as (redirect_uri, received):
             query = self._authorization() | {
                 "response_type": "code",
                 "redirect_uri": redirect_uri,
                 "state": state,
-                "nonce": hashlib.sha256(key_info).hexdigest(),
+                "nonce": nonce,
             }
             url = endpoint + ("&" if "?" in endpoint else "?") + urlencode(query)
             self._tell(f"Sign in with a browser on this machine: {url}")
@@ -94,13 +90,8 @@ class Flow:
         raise self._timed_out()
 
     def _authorization(self) -> dict[str, str]:
-        challenge = base64.urlsafe_b64encode(hashlib.sha256(self._verifier.encode()).digest())
-        return {
-            "client_id": self._provider.client_id,
-            "scope": " ".join(dict.fromkeys(("openid", *self._provider.scopes))),
-            "code_challenge": challenge.decode().rstrip("="),
-            "code_challenge_method": "S256",
-        }
+        parameters = authorization_parameters(self._provider.scopes, self._verifier)
+        return {"client_id": self._provider.client_id, **parameters}
 
     def _redeem(self, grant: str, **values: str) -> dict[str, Any]:
         own = {"client_id": self._provider.client_id, "code_verifier": self._verifier}

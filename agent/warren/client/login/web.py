@@ -5,7 +5,6 @@ Requests carry tokens, so no redirect is followed, and an error never quotes a b
 
 import http.client
 import json
-import re
 import ssl
 import urllib.request
 from collections.abc import Mapping
@@ -14,11 +13,11 @@ from urllib.parse import urlsplit
 
 from warren import __version__, tls
 from warren.model.errors import FailedPrecondition, InvalidInput, Unavailable
+from warren.model.identity_providers import is_loopback
 
 TIMEOUT_SECONDS = 20.0
 """This is longer than a manager waits for an identity provider."""
 _BYTES_MAX = 1 << 20
-_LOOPBACK = re.compile(r"localhost|::1|127(\.[0-9]+){3}")
 
 
 class UntrustedServer(Unavailable):
@@ -60,7 +59,7 @@ def require_secure(url: str) -> str:
     """Returns the URL. Raises InvalidInput unless it uses HTTPS, or HTTP on this machine."""
     try:
         parts = urlsplit(url)
-        is_local = parts.scheme == "http" and _LOOPBACK.fullmatch(parts.hostname or "")
+        is_local = parts.scheme == "http" and is_loopback(parts.hostname or "")
         if (is_local or parts.scheme == "https") and parts.hostname and parts.port != 0:
             return url
     except ValueError:

@@ -206,8 +206,8 @@ class _Change:
         before = subject.before if isinstance(subject.before, ServiceSpec) else None
         known = slot_volumes.specs(before, 1, after.name) if before is not None else ()
         for position, first in enumerate(slot_volumes.specs(after, 1, after.name)):
-            start = _slots(before) if before is not None and first in known else 0
-            for slot in range(start + 1, _slots(after) + 1):
+            start = before.max_replicas if before is not None and first in known else 0
+            for slot in range(start + 1, after.max_replicas + 1):
                 spec = slot_volumes.specs(after, slot, after.name)[position]
                 key = ObjectKey(kind=ObjectKind.VOLUME, name=spec.name)
                 if spec.name not in self._state.volumes and key not in self.puts:
@@ -289,11 +289,6 @@ def _service_key(name: str) -> ObjectKey:
 
 def _hook_jobs(*policies: UpdatePolicy | None) -> tuple[str, ...]:
     return tuple(dict.fromkeys(job for each in policies if each for job in hooks.jobs(each)))
-
-
-def _slots(spec: ServiceSpec) -> int:
-    """Returns the most slots that the service can get without another request."""
-    return max(spec.replicas, spec.autoscale.max if spec.autoscale is not None else 0)
 
 
 def _routes(subject: Subject) -> Iterator[Subject]:

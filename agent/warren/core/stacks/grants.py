@@ -18,7 +18,7 @@ from warren.model.routes import NamedRoute, Route
 from warren.model.secrets import ConfigSpec, SecretSpec
 from warren.model.security import DEFAULT
 from warren.model.services import Priority, ServiceSpec, TaskTemplate
-from warren.model.stack_settings import StackSettings, contains, image_owner
+from warren.model.stack_settings import StackSettings, image_owner, stack_of
 from warren.model.volumes import LOCAL, MountKind, VolumeSpec
 from warren.state import references, routes
 
@@ -70,7 +70,7 @@ class Grants:
 
     def own(self, noun: str, name: str) -> Iterator[str]:
         """Yields an action unless the name is empty or in the stack."""
-        if name and not contains(self.stack, name):
+        if name and not stack_of(name, {self.stack}):
             yield f"use {noun} {name}, which is not in the stack {self.stack}"
 
     def usable(self, noun: str, name: str) -> Iterator[str]:
@@ -79,7 +79,7 @@ class Grants:
         if noun == "image":
             shared, name = tuple(map(pushed_repository, shared)), pushed_repository(name)
         first = image_owner(name) if noun == "image" else name
-        if name and name not in shared and not contains(self.stack, first):
+        if name and name not in shared and not stack_of(first, {self.stack}):
             what = f"{noun.replace('_', ' ')} {name}"
             yield f"use {what}, which is not in the stack {self.stack} or shared with it"
 

@@ -54,10 +54,12 @@ def check(state: ClusterState, command: c.Command) -> None:
     for stack, (quota, changes) in _changes(state, command).items():
         for change in changes:
             _require_bounded(stack, quota, change)
-        for resource in _raised(quota, changes):
-            limit, used = getattr(quota, resource), getattr(_used(state, {stack})[stack], resource)
-            needed = round(used + _growth(changes, resource), 6)
-            if needed > limit:
+        if not (raised := tuple(_raised(quota, changes))):
+            continue
+        used = _used(state, {stack})[stack]
+        for resource in raised:
+            needed = round(getattr(used, resource) + _growth(changes, resource), 6)
+            if needed > (limit := getattr(quota, resource)):
                 cause = max(changes, key=lambda each: _growth([each], resource)).name
                 raise FailedPrecondition(
                     f"{cause}: the stack {stack} would need {_amount(needed, resource)}, but its "
@@ -176,7 +178,7 @@ def _demand(state: ClusterState, spec: ServiceSpec | None, runs: int) -> StackQu
     """Returns the limits of all tasks that the service can have without another request."""
     if spec is None:
         return _NOTHING
-    tasks = max(spec.replicas, spec.autoscale.max if spec.autoscale is not None else 0)
+    tasks = spec.max_replicas
     if spec.is_global:
         filters = [constraint_filters.parse_filter(each) for each in spec.placement.constraints]
         tasks = sum(all(f.passes(_Target(node)) for f in filters) for node in state.nodes.values())

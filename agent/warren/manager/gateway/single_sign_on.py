@@ -7,7 +7,6 @@ A browser keeps its PKCE verifier itself, so any manager can finish a sign-in th
 """
 
 import asyncio
-import base64
 import hashlib
 import importlib
 import secrets
@@ -30,7 +29,7 @@ from warren.manager.rpc.router import Router
 from warren.model import units
 from warren.model.accesses import Access, ProviderLogin
 from warren.model.errors import AlreadyExists, NotFound, PermissionDenied, Unauthenticated
-from warren.model.identity_providers import IdentityProvider
+from warren.model.identity_providers import IdentityProvider, authorization_parameters
 from warren.pki import certificates
 
 if TYPE_CHECKING:
@@ -73,15 +72,12 @@ class SingleSignOn:
         provider = self._named(body.provider, for_people=True)
         url = await (await self._oidc()).endpoint(provider, "authorization_endpoint")
         state, verifier = secrets.token_urlsafe(32), secrets.token_urlsafe(32)
-        challenge = base64.urlsafe_b64encode(hashlib.sha256(verifier.encode()).digest())
         query = {
             **_client_parameters(provider, request),
             "response_type": "code",
-            "scope": " ".join(dict.fromkeys(("openid", *provider.scopes))),
+            **authorization_parameters(provider.scopes, verifier),
             "state": state,
             "nonce": _browser_nonce(verifier),
-            "code_challenge": challenge.decode().rstrip("="),
-            "code_challenge_method": "S256",
         }
         url += ("&" if "?" in url else "?") + urlencode(query)
         return json_response({"url": url, "state": state, "verifier": verifier})
