@@ -55,14 +55,13 @@ def check_service(spec: ServiceSpec, value: bytes) -> None:
 
 def is_in_use(state: ClusterState, container: TaskTemplate) -> bool:
     """Returns whether a service pulls from the container's registry with the same credentials."""
-
-    def pull(view: TaskTemplate) -> tuple[object, ...]:
-        return view.registry_secret, view.registry_auth, registries.registry_of(view.image)
-
-    stored = (
-        view for each in state.services.values() for view in containers.containers_of(each.spec)
+    credentials = container.registry_secret, container.registry_auth
+    return registries.registry_of(container.image) in (
+        registries.registry_of(view.image)
+        for each in state.services.values()
+        for view in containers.containers_of(each.spec)
+        if (view.registry_secret, view.registry_auth) == credentials
     )
-    return pull(container) in map(pull, stored)
 
 
 def check_secret(state: ClusterState, name: str, value: bytes) -> None:

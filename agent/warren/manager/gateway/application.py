@@ -68,7 +68,7 @@ def create_app(
         """Streams events to callers that may call the `Events` RPC."""
         caller = authenticator.verified(await authenticator.of(request))
         method, service = methods.control("Events"), request.query_params.get("service", "")
-        router.local_state(method, caller)
+        caller = await router.authorize(method, caller)
         frames = feed.frames(_last_event(request), service, caller.scope)
         return streams.events(router.open_calls.stream(method, caller, frames))
 

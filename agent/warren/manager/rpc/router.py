@@ -138,10 +138,6 @@ class Router(grpc.GenericRpcHandler):  # type: ignore[type-arg]
         self._authorizer.precheck(method, caller)
         if not stale:
             await self._wait_index((await self._cluster(caller)).index)
-        return self.local_state(method, caller)
-
-    def local_state(self, method: Method, caller: ApiCaller) -> ClusterState:
-        """Returns what the caller may see of the local state, if it may call `method`."""
         return self._authorizer.state_for(method, caller)
 
     async def _catch_up(self) -> ClusterState:
