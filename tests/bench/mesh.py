@@ -80,7 +80,7 @@ def connect_bare(first: Host, second: Host, directory: Path) -> None:
         )
         run(f"ip -n {host.netns} addr add 10.86.0.{host.number}/16 dev {host.interface}")
         run(f"ip -n {host.netns} link set {host.interface} mtu 1420 up")
-    run("ping -c 1 -W 5 10.86.0.2", netns=first.netns)
+    mesh_hosts.wait_reachable(first, "10.86.0.2")
 
 
 @contextmanager

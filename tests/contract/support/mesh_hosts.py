@@ -82,7 +82,15 @@ async def connect(first: Host, second: Host) -> None:
     for host, other in ((first, second), (second, first)):
         with namespaces.entered(host.netns):
             await host.mesh.apply(a_config(await peer_of(other), number=host.number))
-    run("ping -c 1 -W 5 10.86.0.2", netns=first.netns)
+    wait_reachable(first, "10.86.0.2")
+
+
+def wait_reachable(host: Host, address: str) -> None:
+    """Pings the address until it responds.
+
+    If two peers start a handshake at the same moment, both fail and are repeated after 5 s.
+    """
+    run(f"ping -c 1 -w 30 {address}", netns=host.netns)
 
 
 async def peer_of(host: Host) -> Peer:

@@ -23,7 +23,7 @@ from warren.testing.fake_mesh import FakeMesh
 from warren.worker.network.mesh import MeshController
 
 from tests.contract.support import mesh_hosts, namespaces
-from tests.contract.support.mesh_hosts import Host, connect, peer_of, start
+from tests.contract.support.mesh_hosts import Host, connect, peer_of, start, wait_reachable
 from tests.contract.support.namespaces import run
 from tests.contract.support.peers import a_config, a_peer
 
@@ -239,7 +239,7 @@ async def test_all_comes_back_when_wireguard_go_was_restarted(hosts: tuple[Host,
     with namespaces.entered(first.netns):
         await first.mesh.apply(a_config(await peer_of(second)))
 
-    run("ping -c 1 -W 5 10.86.0.2", netns=first.netns)
+    wait_reachable(first, "10.86.0.2")
 
 
 async def test_the_mesh_is_restored_after_wireguard_go_is_killed(
@@ -331,8 +331,10 @@ async def test_a_peer_with_a_wrong_endpoint_is_reached_at_its_observed_address(
         underlay_address="192.168.9.1",
         now=lambda: clock[0],
     )
+    # The second host cannot start the handshake, which would also tell the first its endpoint.
+    unreachable = replace(await peer_of(first), endpoint="192.168.9.98:51820")
     with namespaces.entered(second.netns):
-        await second.mesh.apply(a_config(await peer_of(first), number=2))
+        await second.mesh.apply(a_config(unreachable, number=2))
     behind_nat = replace(
         await peer_of(second), endpoint="192.168.9.99:51820", seen_endpoint="192.168.9.2:51820"
     )
@@ -346,7 +348,7 @@ async def test_a_peer_with_a_wrong_endpoint_is_reached_at_its_observed_address(
         found.append((await mesh.peers())[0].endpoint)
 
     assert found == ["192.168.9.99:51820"] * 3 + ["192.168.9.2:51820"]
-    run("ping -c 1 -W 6 10.86.0.2", netns=first.netns)
+    wait_reachable(first, "10.86.0.2")
 
 
 async def test_no_ping_is_lost_when_a_node_gets_a_new_key(hosts: tuple[Host, Host]) -> None:
@@ -422,7 +424,7 @@ async def test_a_new_key_is_adopted_without_confirmation(
 
     ping.terminate()
     ping.communicate()
-    run("ping -c 1 -W 2 10.86.0.1", netns=second.netns)
+    wait_reachable(second, "10.86.0.1")
 
 
 async def test_without_wireguard_go_the_error_names_its_service(tmp_path: Path) -> None:
