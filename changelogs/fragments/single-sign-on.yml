@@ -6,3 +6,5 @@ major_changes:
     ``warren_identity_providers``.
 minor_changes:
   - warren_cluster - the new option ``identity_providers`` sets the providers and their rules.
+bugfixes:
+  - Dashboard - several first visits from one address no longer exceed the rate limit and get a blank page.

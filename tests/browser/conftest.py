@@ -2,10 +2,8 @@
 
 from collections.abc import AsyncIterator
 
-import pytest
 import pytest_asyncio
 from playwright.async_api import Browser
-from warren.manager.gateway.rate_limit import RateLimiter
 
 from tests.browser.browser import browser, chromium
 from tests.browser.scenes import a_scene
@@ -26,10 +24,3 @@ async def site() -> AsyncIterator[Site]:
     """Yields a cluster in which all text from users and tasks contains markup."""
     async with a_scene(HOSTILE) as found:
         yield found
-
-
-@pytest.fixture(autouse=True)
-def own_rate_limit(request, monkeypatch):
-    """Counts each test as another visitor, because all load the sign-in page from one address."""
-    take, name = RateLimiter.take, request.node.nodeid
-    monkeypatch.setattr(RateLimiter, "take", lambda self, address: take(self, f"{address} {name}"))

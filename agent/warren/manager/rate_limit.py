@@ -17,15 +17,15 @@ class AddressBuckets:
         self._buckets: dict[str, tuple[float, float]] = {}
         """The remaining requests of each address, and the time at which that was calculated."""
 
-    def take(self, address: str) -> float:
+    def take(self, address: str, cost: float = 1) -> float:
         """Counts a request. Returns 0 if it may pass, or else the seconds until one may."""
         now = self._clock()
         left, since = self._buckets.pop(address, (BURST, now))
         left = min(BURST, left + (now - since) * PER_SECOND)
         if len(self._buckets) >= ADDRESSES_MAX:
             del self._buckets[next(iter(self._buckets))]
-        self._buckets[address] = (left - 1 if left >= 1 else left), now
-        return max(0.0, (1 - left) / PER_SECOND)
+        self._buckets[address] = (left - cost if left >= cost else left), now
+        return max(0.0, (cost - left) / PER_SECOND)
 
 
 def refusal(address: str) -> str:

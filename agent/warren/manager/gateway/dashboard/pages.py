@@ -19,6 +19,7 @@ from starlette.routing import BaseRoute, Route
 
 from warren.manager.gateway.dashboard.views import GROUPS, VIEWS
 from warren.manager.gateway.login_requests import CALLBACK_PATH
+from warren.manager.gateway.rate_limit import ASSETS
 
 FILES = Path(__file__).parent / "files"
 PAGE = "index.html"
@@ -47,7 +48,7 @@ def routes() -> tuple[BaseRoute, ...]:
     return (
         *(Route(view.pattern, partial(_page, view.module), methods=["GET"]) for view in VIEWS),
         Route(CALLBACK_PATH, partial(_page, ENTRY_MODULE), methods=["GET"]),
-        Route("/assets/{digest}/{name}", _asset, methods=["GET"]),
+        Route(ASSETS + "{digest}/{name}", _asset, methods=["GET"]),
     )
 
 
@@ -107,7 +108,7 @@ def page(module: str) -> StaticFile:
     views = [{**asdict(view), "group": group} for group, each in GROUPS.items() for view in each]
     text = (FILES / PAGE).read_text(encoding="utf-8")
     text = text.replace("{preloads}", "\n".join(preloads)).replace("{views}", json.dumps(views))
-    return _static_file(PAGE, text.replace("{assets}", f"/assets/{digest()}").encode())
+    return _static_file(PAGE, text.replace("{assets}", ASSETS + digest()).encode())
 
 
 def modules_of(module: str) -> list[str]:

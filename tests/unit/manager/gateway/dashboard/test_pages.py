@@ -5,6 +5,7 @@ import re
 
 import pytest
 import requests
+from warren.manager import rate_limit
 from warren.manager.gateway.dashboard import pages
 from warren.manager.gateway.dashboard.views import VIEWS
 from warren.testing.builders import a_spec
@@ -49,6 +50,28 @@ async def test_files_are_cached_by_browsers_until_they_change() -> None:
         assert {each.headers["cache-control"] for each in assets} == {pages.CACHE_FOREVER}
         assert {each.headers["content-encoding"] for each in assets} == {"gzip"}
         assert of_earlier_release.headers["cache-control"] == pages.REVALIDATE
+
+
+async def test_ten_first_visits_from_one_address_fit_into_the_rate_limit(monkeypatch) -> None:
+    monkeypatch.setattr(rate_limit, "PER_SECOND", 0.001)
+    largest = max((view.module for view in VIEWS), key=lambda each: len(pages.modules_of(each)))
+    assets = re.findall(r'"(/assets/[^"]+)"', pages.page(largest).data.decode())
+    visit = ["/", *assets, "/api/v1/session", "/api/v1/login"]
+
+    async with a_site() as site:
+        answers = [await asyncio.to_thread(get, site, path) for path in visit * 10]
+
+    assert {each.status_code for each in answers} == {200, 401}
+
+
+async def test_requests_for_files_are_limited_too(monkeypatch) -> None:
+    monkeypatch.setattr(rate_limit, "BURST", 1)
+    monkeypatch.setattr(rate_limit, "PER_SECOND", 0.001)
+
+    async with a_site() as site:
+        answers = [await asyncio.to_thread(get, site, "/assets/0/app.js") for _ in range(12)]
+
+    assert (answers[0].status_code, answers[-1].status_code) == (200, 429)
 
 
 def test_every_view_is_small_when_it_is_the_first() -> None:
