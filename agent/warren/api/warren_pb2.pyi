@@ -21350,6 +21350,7 @@ class DeclarationApplied(_message.Message):
     ADMISSION_POLICIES_FIELD_NUMBER: _builtins.int
     CUSTOM_RESOURCE_DEFINITIONS_FIELD_NUMBER: _builtins.int
     CUSTOM_RESOURCES_FIELD_NUMBER: _builtins.int
+    QUOTAS_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___SecretApplied]: ...
@@ -21381,6 +21382,10 @@ class DeclarationApplied(_message.Message):
     def custom_resource_definitions(self) -> _containers.RepeatedCompositeFieldContainer[Global___CustomResourceDefinitionApplied]: ...
     @_builtins.property
     def custom_resources(self) -> _containers.RepeatedCompositeFieldContainer[Global___CustomResourceApplied]: ...
+    @_builtins.property
+    def quotas(self) -> _containers.RepeatedCompositeFieldContainer[Global___StackUsage]:
+        """In a dry run, the usage that the services' stacks would have, if they have a quota."""
+
     def __init__(
         self,
         *,
@@ -21399,10 +21404,11 @@ class DeclarationApplied(_message.Message):
         admission_policies: _abc.Iterable[Global___AdmissionPolicyApplied] | None = ...,
         custom_resource_definitions: _abc.Iterable[Global___CustomResourceDefinitionApplied] | None = ...,
         custom_resources: _abc.Iterable[Global___CustomResourceApplied] | None = ...,
+        quotas: _abc.Iterable[Global___StackUsage] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "cluster", b"cluster"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "admission_policies", b"admission_policies", "changed", b"changed", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "imports", b"imports", "nodes", b"nodes", "provenances", b"provenances", "pruned", b"pruned", "routes", b"routes", "secrets", b"secrets", "services", b"services", "undeclared_keys", b"undeclared_keys", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "admission_policies", b"admission_policies", "changed", b"changed", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "imports", b"imports", "nodes", b"nodes", "provenances", b"provenances", "pruned", b"pruned", "quotas", b"quotas", "routes", b"routes", "secrets", b"secrets", "services", b"services", "undeclared_keys", b"undeclared_keys", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015

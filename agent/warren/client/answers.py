@@ -16,6 +16,7 @@ from warren.model.nodes import NodeSpec, PinnedService
 from warren.model.provenance import ManifestKeys, Provenance
 from warren.model.records import dataclass
 from warren.model.route_views import RouteApplied
+from warren.model.stack_settings import StackUsage
 from warren.model.views import Change, ConfigApplied, SecretApplied, ServiceApplied, VolumeApplied
 from warren.model.views import LogLine as LogLine
 
@@ -82,6 +83,8 @@ class DeclarationApplied:
     """The provenance of the objects that already existed, with keys such as `service web`."""
     undeclared_keys: tuple[ManifestKeys, ...] = ()
     """The keys that the owner declared earlier and now omits. They keep their values."""
+    quotas: tuple[StackUsage, ...] = ()
+    """In a dry run, the usage that the services' stacks would have, if they have a quota."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

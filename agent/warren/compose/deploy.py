@@ -17,7 +17,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import suppress
 from datetime import timedelta
 from functools import cache, partial
-from itertools import accumulate, pairwise
+from itertools import accumulate, chain, pairwise
 from typing import Any
 
 from warren.client import Client, declaration_files, restarts, rollouts, runs, waits, watching
@@ -46,7 +46,7 @@ from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import replace
 from warren.model.routes import NamedRoute, Route
 from warren.model.services import MountSpec, ServiceSpec
-from warren.model.stack_settings import StackQuota
+from warren.model.stack_settings import StackQuota, StackUsage, quota_refusal
 from warren.model.tasks import DesiredState, TaskState
 from warren.model.units import format_duration
 from warren.model.views import Change, ServiceApplied, ServiceView, VolumeApplied
@@ -245,24 +245,35 @@ def preview(
 ) -> DeclarationApplied:
     """Checks the steps of `apply`, and adds its starts and restarts to the result of a dry run."""
     side_effects.check(client, converted.selection, planned)
-    check = partial(client.apply_declaration, ownership=ownership, dry_run=True, foresee=foresee)
     order = waves.waves((e.spec.name for e in declaration.services), converted.dependencies)
-    if planned.changed and len(order) > 1 and _has_quota(client):
-        # A service may grow in an earlier wave than the one in which another makes room.
-        for deployed in accumulate(order[:-1]):
-            released = handovers.releases(planned.services, deployed)
-            try:
-                check(_first_wave(declaration, planned, deployed, released))
-            except FailedPrecondition as error:
-                later = "the services that depend on others change later, so shrink those first"
-                raise FailedPrecondition(f"{error}; {later}") from None
+    if planned.changed and planned.quotas and len(order) > 1:
+        check = partial(client.apply_declaration, dry_run=True, foresee=foresee)
+        steps = (
+            _first_wave(declaration, planned, done, handovers.releases(planned.services, done))
+            for done in accumulate(order[:-1])
+        )
+        try:
+            usages = [check(step, ownership).quotas for step in steps]
+            _check_steps(client.get_cluster().quotas, *usages, planned.quotas)
+        except FailedPrecondition as error:
+            later = "the services that depend on others change later, so shrink those first"
+            raise FailedPrecondition(f"{error}; {later}") from None
     planned = side_effects.added_to(planned, converted.selection)
     names = [each["name"] for each in converted.sections["services"]]
     return start_exited(client, converted, planned, names, dry_run=True)
 
 
-def _has_quota(client: Client) -> bool:
-    return any(each.quota != StackQuota() for each in client.get_cluster().quotas)
+def _check_steps(*steps: Iterable[StackUsage]) -> None:
+    """Raises FailedPrecondition if a step raises a sum that then exceeds the quota.
+
+    A dry run compares a step with the present usage, which an earlier step may have lowered.
+    """
+    before: dict[str, StackQuota] = {}
+    for each in chain(*steps):
+        for resource, used, limit in each.exceeded():
+            if used > getattr(before.get(each.stack, each.used), resource):
+                raise FailedPrecondition(quota_refusal(each.stack, resource, used, limit))
+        before[each.stack] = each.used
 
 
 def start_exited(

@@ -4,7 +4,7 @@ An object is in a stack if its name is the stack's name, or starts with that and
 configured stacks cannot overlap, so an object is in at most one of them.
 """
 
-from collections.abc import Container, Mapping
+from collections.abc import Container, Iterator, Mapping
 from typing import Annotated
 
 from warren.model import web_addresses
@@ -13,9 +13,10 @@ from warren.model.field_docs import FieldDoc
 from warren.model.pushed_images import pushed_repository
 from warren.model.records import dataclass
 from warren.model.services import Priority
-from warren.model.units import Bytes
+from warren.model.units import Bytes, format_bytes
 
 STACKS_MAX = 1000
+RESOURCES = ("tasks", "cpus", "memory")
 _NAME_MAX = 64
 _Names = tuple[Annotated[str, DNS_LABEL], ...]
 _UNLIMITED = Bytes(0)
@@ -73,6 +74,28 @@ class StackUsage:
     stack: str
     used: StackQuota = StackQuota()
     quota: StackQuota = StackQuota()
+
+    def exceeded(self) -> Iterator[tuple[str, float, float]]:
+        """Yields each resource whose sum is above the quota, with that sum and the quota."""
+        for resource in RESOURCES:
+            used, limit = getattr(self.used, resource), getattr(self.quota, resource)
+            if 0 < limit < used:
+                yield resource, used, limit
+
+
+def quota_refusal(stack: str, resource: str, needed: float, limit: float) -> str:
+    """Returns the message for a change that raises a sum above the quota."""
+    return (
+        f"the stack {stack} would need {format_amount(needed, resource)}, but its quota is "
+        f"{format_amount(limit, resource)}"
+    )
+
+
+def format_amount(value: float, resource: str) -> str:
+    """Formats an amount of one of `RESOURCES`, such as `2 CPUs`."""
+    if resource == "memory":
+        return f"{format_bytes(int(value))} of memory"
+    return f"{value:.10g} {'CPU' if resource == 'cpus' else 'task'}{'' if value == 1 else 's'}"
 
 
 def stack_of(name: str, stacks: Container[str]) -> str:

@@ -12,17 +12,24 @@ from typing import NamedTuple
 
 from warren.core.admission import permissions
 from warren.core.placement import constraint_filters
-from warren.model import containers, units
+from warren.model import containers
 from warren.model.errors import FailedPrecondition
 from warren.model.jobs import Concurrency
 from warren.model.nodes import Node
 from warren.model.services import ServiceSpec
-from warren.model.stack_settings import StackQuota, StackSettings, StackUsage, stack_of
+from warren.model.stack_settings import (
+    RESOURCES,
+    StackQuota,
+    StackSettings,
+    StackUsage,
+    format_amount,
+    quota_refusal,
+    stack_of,
+)
 from warren.model.units import Bytes
 from warren.state import commands as c
 from warren.state.cluster import ClusterState
 
-_RESOURCES = ("tasks", "cpus", "memory")
 _NOTHING = StackQuota()
 
 
@@ -62,8 +69,7 @@ def check(state: ClusterState, command: c.Command) -> None:
             if needed > (limit := getattr(quota, resource)):
                 cause = max(changes, key=lambda each: _growth([each], resource)).name
                 raise FailedPrecondition(
-                    f"{cause}: the stack {stack} would need {_amount(needed, resource)}, but its "
-                    f"quota is {_amount(limit, resource)}"
+                    f"{cause}: {quota_refusal(stack, resource, needed, limit)}"
                 )
 
 
@@ -77,21 +83,29 @@ def usages(state: ClusterState, stacks: Mapping[str, StackSettings]) -> tuple[St
     inputs, known = (stacks, state.services, state.nodes), state.cache.newest(_Usages)
     if known.inputs and all(map(is_, known.inputs, inputs)):
         return known.result
-    used = _used(state, stacks) if stacks else {}
-    result = (StackUsage(stack=n, used=used[n], quota=stacks[n].quota) for n in sorted(stacks))
-    return state.cache.keep(_Usages(inputs, tuple(result))).result
+    return state.cache.keep(_Usages(inputs, _usages(state, stacks))).result
+
+
+def usages_of_services(state: ClusterState, services: Iterable[str]) -> tuple[StackUsage, ...]:
+    """Returns the usage of the stacks that have a quota and one of the named services."""
+    stacks = state.cluster.spec.stacks if state.cluster is not None else {}
+    names = {stack_of(name, stacks) for name in services} - {""}
+    return _usages(state, {n: stacks[n] for n in names if stacks[n].quota != _NOTHING})
 
 
 def warnings(found: Iterable[StackUsage]) -> Iterator[str]:
     """Yields a message for each quota that is exceeded, as after it was lowered."""
     for each in found:
-        for resource in _RESOURCES:
-            used, limit = getattr(each.used, resource), getattr(each.quota, resource)
-            if 0 < limit < used:
-                yield (
-                    f"the stack {each.stack} has {_amount(used, resource)}, above its quota of "
-                    f"{_amount(limit, resource)}; its tasks keep running, but it cannot grow"
-                )
+        for resource, used, limit in each.exceeded():
+            yield (
+                f"the stack {each.stack} has {format_amount(used, resource)}, above its quota of "
+                f"{format_amount(limit, resource)}; its tasks keep running, but it cannot grow"
+            )
+
+
+def _usages(state: ClusterState, stacks: Mapping[str, StackSettings]) -> tuple[StackUsage, ...]:
+    used = _used(state, stacks) if stacks else {}
+    return tuple(StackUsage(stack=n, used=used[n], quota=stacks[n].quota) for n in sorted(stacks))
 
 
 def _changes(
@@ -151,7 +165,7 @@ def _overlaps(spec: ServiceSpec) -> bool:
 
 
 def _raised(quota: StackQuota, changes: list[_Change]) -> Iterator[str]:
-    return (each for each in _RESOURCES if getattr(quota, each) and _growth(changes, each) > 0)
+    return (each for each in RESOURCES if getattr(quota, each) and _growth(changes, each) > 0)
 
 
 def _growth(changes: list[_Change], resource: str) -> float:
@@ -187,9 +201,3 @@ def _demand(state: ClusterState, spec: ServiceSpec | None, runs: int) -> StackQu
     tasks *= max(runs, 1)
     cpus, memory = containers.peak_limits(spec)
     return StackQuota(cpus=cpus * tasks, memory=Bytes(memory * tasks), tasks=tasks)
-
-
-def _amount(value: float, resource: str) -> str:
-    if resource == "memory":
-        return f"{units.format_bytes(int(value))} of memory"
-    return f"{value:.10g} {'CPU' if resource == 'cpus' else 'task'}{'' if value == 1 else 's'}"

@@ -16,6 +16,7 @@ from warren.core.declarations import declared_keys, handovers, owners
 from warren.core.plans import imports as import_plans
 from warren.core.plans import service_mesh
 from warren.core.plans.services import ServicePlan
+from warren.core.stacks import quotas
 from warren.manager.api import admission_policies, declaration_plans, fan_out, writes
 from warren.manager.api.custom_resource_definitions import (
     validate_stored,
@@ -235,6 +236,10 @@ class DeclarationsApi:
             pruned=map(convert.to_message, result.pruned),
             undeclared_keys=map(convert.to_message, result.undeclared_keys),
         )
+        if result.dry_run:
+            names = (part.name for part in result.parts if part.kind is ObjectKind.SERVICE)
+            usages = quotas.usages_of_services(result.after, names)
+            made.quotas.extend(map(convert.to_message, usages))
         for key, provenance in result.provenances.items():
             made.provenances[key].CopyFrom(convert.to_message(provenance))
         responses = await map_sliced(lambda each: each, result.each())

@@ -101,10 +101,19 @@ def test_a_team_runs_its_compose_project_and_sees_nothing_else(succeed, teams, m
 
 @pytest.mark.parametrize("dry_run", [(), ("--dry-run",)])
 @pytest.mark.parametrize(
-    ("scale", "code"), [("a=2 b=1 c=1", 1), ("a=1 b=2 c=1", 1), ("a=0 b=2 c=2", 0)]
+    ("quota", "scale", "needed"),
+    [
+        (4, "a=2 b=1 c=1", 5),
+        (4, "a=1 b=2 c=1", 5),
+        (4, "a=0 b=2 c=2", 0),
+        (3, "a=0 b=2 c=1", 4),
+        (3, "a=0 b=0 c=4", 4),
+        (3, "a=0 b=0 c=3", 0),
+        (2, "a=0 b=1 c=2", 0),
+    ],
 )
 def test_each_wave_of_a_project_must_fit_the_quota(
-    warren, succeed, teams, manager, scale, code, dry_run
+    warren, succeed, teams, manager, quota, scale, needed, dry_run
 ):
     services = {
         "a": {"image": "stays-db:1", "environment": {"A": "1"}},
@@ -112,8 +121,8 @@ def test_each_wave_of_a_project_must_fit_the_quota(
         "c": {"image": "stays-web:1", "depends_on": ["b"], "deploy": {"replicas": 2}},
     }
     Path("compose.yaml").write_text(json.dumps({"name": "shop", "services": services}))
-    succeed("stack", "configure", "shop", "--quota-tasks", "4")
     succeed("compose", "up", "--context", "team")
+    succeed("stack", "configure", "shop", "--quota-tasks", str(quota))
     services["a"]["environment"] = {"A": "2"}
     Path("compose.yaml").write_text(json.dumps({"name": "shop", "services": services}))
     before = {name: each.spec for name, each in manager.state.services.items()}
@@ -122,8 +131,8 @@ def test_each_wave_of_a_project_must_fit_the_quota(
     ran = warren("compose", "up", "--context", "team", *flags, *dry_run)
 
     after = {name: each.spec for name, each in manager.state.services.items()}
-    assert (ran.code, after == before) == (code, bool(code or dry_run)), ran.err
-    assert ("would need 5 tasks, but its quota is 4 tasks" in ran.err) == bool(code)
+    assert (ran.code, after == before) == (int(needed > 0), bool(needed or dry_run)), ran.err
+    assert (f"would need {needed} tasks, but its quota is {quota}" in ran.err) == (needed > 0)
 
 
 @pytest.mark.parametrize(
