@@ -13,7 +13,7 @@ def allowed(limit: RateLimiter, address: str = "192.0.2.1") -> int:
     """Returns how many requests pass before the first one is rejected."""
     for number in range(1000):
         try:
-            limit.count(Request({"type": "http", "client": (address, 1)}))
+            limit.count(Request({"type": "http", "path": "/", "client": (address, 1)}))
         except HTTPException:
             return number
     raise AssertionError("no request was rejected")
