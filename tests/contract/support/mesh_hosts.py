@@ -2,7 +2,6 @@
 
 import os
 import subprocess
-import time
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -12,6 +11,7 @@ from warren.model.assignments import Peer
 from tests.contract.support import namespaces
 from tests.contract.support.namespaces import run
 from tests.contract.support.peers import a_config, a_peer
+from tests.harness.waiting import wait_until
 
 _SOCKETS = Path("/var/run/wireguard")
 
@@ -52,11 +52,7 @@ class Host:
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
         )
-        for _ in range(200):
-            if (_SOCKETS / f"{self.interface}.sock").exists():
-                return
-            time.sleep(0.02)  # Only its socket shows that the program has started.
-        raise AssertionError("wireguard-go did not start")
+        wait_until((_SOCKETS / f"{self.interface}.sock").exists, seconds=4)
 
     def stop_device(self) -> None:
         """Stops wireguard-go, which removes the interface, addresses and routes."""
@@ -90,7 +86,8 @@ def wait_reachable(host: Host, address: str) -> None:
 
     If two peers start a handshake at the same moment, both fail and are repeated after 5 s.
     """
-    run(f"ping -c 1 -w 30 {address}", netns=host.netns)
+    ping = f"ping -c 1 -W 1 {address}"
+    wait_until(lambda: namespaces.attempt(ping, netns=host.netns)[1] == 0, seconds=30)
 
 
 async def peer_of(host: Host) -> Peer:

@@ -235,10 +235,12 @@ async def test_all_comes_back_when_wireguard_go_was_restarted(hosts: tuple[Host,
     await connect(first, second)
     first.stop_device()
     first.start_device()
+    config = a_config(await peer_of(second))
 
     with namespaces.entered(first.netns):
-        await first.mesh.apply(a_config(await peer_of(second)))
+        await first.mesh.apply(config)
 
+        assert await first.mesh.is_applied(config)
     wait_reachable(first, "10.86.0.2")
 
 
@@ -249,17 +251,26 @@ async def test_the_mesh_is_restored_after_wireguard_go_is_killed(
     await connect(first, second)
     config = a_config(await peer_of(second))
     own = NodeMesh(public_key="", endpoint="", address=config.address, subnet=config.subnet)
+    configured = asyncio.Semaphore(0)
     with namespaces.entered(first.netns):
-        upkeep = MeshController(first.mesh, interface=first.interface, index_of=index_here)
+        upkeep = MeshController(
+            first.mesh,
+            interface=first.interface,
+            index_of=index_here,
+            on_created=configured.release,
+        )
         upkeep.set_desired(config, own)
         async with asyncio.TaskGroup() as group:
             loop = group.create_task(upkeep.run())
-            await asyncio.sleep(0.5)
+            await asyncio.wait_for(configured.acquire(), 5)
 
             first.kill_device()
             first.start_device()
-            await wait_for_ping("10.86.0.2", timedelta(seconds=5))
+            async with asyncio.timeout(5):
+                await configured.acquire()
+                await asyncio.to_thread(wait_reachable, first, "10.86.0.2")
 
+            assert await first.mesh.is_applied(config)
             loop.cancel()
 
 
@@ -425,6 +436,8 @@ async def test_a_new_key_is_adopted_without_confirmation(
     ping.terminate()
     ping.communicate()
     wait_reachable(second, "10.86.0.1")
+    (peer,) = await first.mesh.peers()
+    assert (peer.public_key, peer.allowed_ips) == (new_key, a_status(2).allowed_ips)
 
 
 async def test_without_wireguard_go_the_error_names_its_service(tmp_path: Path) -> None:
@@ -471,17 +484,6 @@ def index_here(name: str) -> int | None:
         return socket.if_nametoindex(name)
     except OSError:
         return None
-
-
-async def wait_for_ping(address: str, patience: timedelta) -> None:
-    """Pings the address until it responds."""
-    async with asyncio.timeout(patience.total_seconds()):
-        while True:
-            ping = await asyncio.create_subprocess_exec(
-                "ping", "-c", "1", "-W", "1", address, stdout=asyncio.subprocess.DEVNULL
-            )
-            if await ping.wait() == 0:
-                return
 
 
 def a_status(number: int) -> PeerStatus:
