@@ -28,7 +28,7 @@ from warren.model.errors import WarrenError
 from warren.model.nodes import NodeState
 
 from tests.harness import ROOT, commands, snapshots, subnets
-from tests.harness.fleet import base, fleets, locks, profiles, ssh
+from tests.harness.fleet import base, fleets, locks, profiles, ssh, wan
 from tests.harness.fleet import host as fleet_host
 from tests.harness.waiting import EMULATED_SECONDS, wait_until
 
@@ -69,6 +69,8 @@ class Cluster:
     """The profile of all hosts, such as `cloud`."""
     behind_nat: str = ""
     """The fleet that this one reaches through its router, if it has one."""
+    link: wan.Link | None = None
+    """The delay and loss between the hosts, which must be containers without a profile."""
     variables: Mapping[str, Any] = field(default_factory=dict, hash=False)
     """Inventory variables for all hosts, in addition to those of the harness."""
     groups: Mapping[str, tuple[str, ...]] = field(default_factory=dict, hash=False)
@@ -250,6 +252,8 @@ class Cluster:
             names = ",".join(host for host in hosts if kinds[host] == (release, is_vm))
             kind = ["--release", release, *(["--vm"] if is_vm else [])]
             self.fleet("up", "--names", names, *options, *kind, "--no-boot")
+        if self.link and not wan.exists(fleets.existing(self.fleet_name)):
+            wan.create(fleets.existing(self.fleet_name), self.link)
         if not create_only:
             self.fleet("up", "--names", ",".join(hosts))
 

@@ -26,6 +26,7 @@ from tests.harness.fleet import (
     router,
     ssh,
     vm_disks,
+    wan,
 )
 from tests.harness.fleet.errors import FleetError
 from tests.harness.fleet.fleets import Fleet, Host
@@ -112,6 +113,7 @@ def boot(fleet: Fleet, host: Host) -> None:
     network.unplug(host, _namespace(host))  # a crash may have left its interface
     if not host.vm:
         cgroups.start(host.cgroup, _nspawn(fleet, host), host.console)
+        wan.attach(fleet, host)
         return
     vm_disks.create(host)
     network.create_tap(fleet, host)
