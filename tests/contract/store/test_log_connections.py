@@ -11,7 +11,13 @@ from pathlib import Path
 
 import pytest
 from warren.store.raft import messages
-from warren.store.raft.connections import ConnectionClosed, PeerConnection, prepare
+from warren.store.raft.connections import (
+    FRAME_BYTES_MAX,
+    ConnectionClosed,
+    ConnectionStage,
+    PeerConnection,
+    prepare,
+)
 from warren.store.raft.tls import TlsContexts
 
 from tests.contract.support.raft_members import a_pki
@@ -88,6 +94,26 @@ def test_a_peer_that_was_killed_ends_no_other_connection(
         heard: list[bytes] = []
         _read_until(other, heard)
         assert len(heard) == 1
+
+
+def test_the_start_of_a_large_frame_is_known_before_its_end(contexts: TlsContexts) -> None:
+    frame = os.urandom(FRAME_BYTES_MAX)  # The socket buffers cannot take all of it at once.
+    heard: list[bytes] = []
+    with a_pair(contexts) as (here, peer):
+        here.stage = ConnectionStage.UP
+        peer.send_frame(frame)
+        peer.send_frame(b"next")
+        peer.flush(0.0)
+
+        assert select.select([here.sock], [], [], 5)[0]
+        here.receive(0.0, heard.append)
+        assert (heard, here.unfinished) == ([], frame[:16])
+
+        while len(heard) < 2:
+            peer.flush(0.0)
+            assert select.select([here.sock], [], [], 5)[0]
+            here.receive(0.0, heard.append)
+        assert (heard, here.unfinished) == ([frame, b"next"], b"")
 
 
 def _fail(connection: PeerConnection, failing: str) -> None:

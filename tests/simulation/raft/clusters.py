@@ -9,7 +9,7 @@ from typing import Protocol
 
 from warren.store.raft.compaction import SnapshotLimits
 from warren.store.raft.members import ChangeType, MemberChange
-from warren.store.raft.raft_state import Follower, Leader
+from warren.store.raft.raft_state import Leader
 
 from tests.simulation.raft import controls
 from tests.simulation.raft.network import Network
@@ -148,8 +148,7 @@ class WarrenCluster(World):
         return self.processes[node_id].history.operations
 
     def receives_snapshot(self, node_id: str) -> bool:
-        role = self.processes[node_id].node.raft.role
-        return isinstance(role, Follower) and role.incoming is not None
+        return self.processes[node_id].node.raft.incoming is not None
 
     def kill_when_snapshot_is_named(self, *node_ids: str) -> set[str]:
         return self._kill_at("renamed snapshot", node_ids)

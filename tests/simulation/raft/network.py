@@ -7,12 +7,14 @@ arrived. A host that loses power notifies no peer. The hosts decide what to do w
 members use the real `Transport`, in `transport.py`.
 """
 
+import math
 import random
 from collections.abc import Callable
+from functools import partial
 from typing import Protocol
 
 from warren.store.raft import messages
-from warren.store.raft.connections import ConnectionStage
+from warren.store.raft.connections import PIECE_BYTES, ConnectionStage
 from warren.store.raft.messages import Message, Ping
 
 from tests.simulation.raft.ways import Channel, Links, Schedule
@@ -26,6 +28,7 @@ class End:
         self.peer = ""
         self.stage = ConnectionStage.DIALING if dialed else ConnectionStage.SECURING
         self.began_at = self.heard_at = self.sent_at = network.now()
+        self.unfinished = b""
         self.other: End | None = None
         self.channel = Channel((node_id, peer))
         self._network = network
@@ -184,8 +187,16 @@ class Network(Links):
     def _depart(self, end: End, frame: bytes) -> None:
         """Sends a tick's frame after the tick's sync, if the process is still running."""
         other = end.other
-        if end.stage is not ConnectionStage.CLOSED and other is not None:
-            self.carry(end.channel, lambda: self._arrive(other, frame), len(frame))
+        if end.stage is ConnectionStage.CLOSED or other is None:
+            return
+        left = len(frame)
+        while left > PIECE_BYTES and self.bandwidth < math.inf:
+            self.carry(end.channel, partial(self._arrive_partly, other, frame), PIECE_BYTES)
+            left -= PIECE_BYTES
+        self.carry(end.channel, lambda: self._arrive(other, frame), left)
+
+    def _arrive_partly(self, end: End, frame: bytes) -> None:
+        end.heard_at, end.unfinished = self.now(), frame[:PIECE_BYTES]
 
     def _arrive(self, end: End, frame: bytes) -> None:
         if end.stage is ConnectionStage.CLOSED:
@@ -197,7 +208,7 @@ class Network(Links):
             message = messages.decode(frame)
             if message is not None and not isinstance(message, Ping):
                 self.on_message(end.channel.way[1], end.node_id, message)
-        end.heard_at = self.now()
+        end.heard_at, end.unfinished = self.now(), b""
         host.take(end, frame)
 
     def _tell_end(self, end: End, reason: str) -> None:

@@ -5,6 +5,7 @@ until it is unblocked. Each connection has a channel per direction, with its own
 packet delays later data on that connection, but not on other connections between the same hosts.
 """
 
+import math
 import random
 from collections import defaultdict, deque
 from collections.abc import Callable
@@ -25,6 +26,8 @@ class Channel:
         """The deliveries in flight, oldest first."""
         self.latest = 0.0
         """The time of the last delivery in flight."""
+        self.busy_until = 0.0
+        """The time at which all data so far has been sent."""
         self.held_until = 0.0
         """The time before which nothing is delivered."""
 
@@ -42,6 +45,8 @@ class Links:
         """`awake_at` returns when a host can receive data. A past time means immediately."""
         self._chance, self._now, self._at, self._awake_at = rand, now, at, awake_at
         self.latency = (0.0002, 0.002)
+        self.bandwidth = math.inf
+        """The bytes per second that a connection sends in each direction."""
         self.loss = 0.0
         """The probability that a packet is lost."""
         self.blocked: set[Way] = set()
@@ -74,7 +79,9 @@ class Links:
     def carry(self, channel: Channel, arrive: Callable[[], None], size: int = 0) -> None:
         """Calls `arrive` at the other end, after all earlier deliveries on the channel."""
         channel.arrivals.append(arrive)
-        self._schedule(channel, self._delay(channel.way, size))
+        now = self._now()
+        channel.busy_until = max(channel.busy_until, now) + size / self.bandwidth
+        self._schedule(channel, channel.busy_until - now + self._delay(channel.way, size))
 
     def _delay(self, way: Way, size: int) -> float:
         delay = self._chance.uniform(*self.latency) + self.slow.get(way, 0.0) + size / 100e6

@@ -19,11 +19,14 @@ from warren.tls import wrap_connected
 FRAME_BYTES_MAX = 8 << 20
 HELLO_BYTES_MAX = 4 << 10
 QUEUE_BYTES_MAX = 64 << 20
+PIECE_BYTES = 4 << 10
+"""The write size. TLS requires that a blocked write is retried with the same bytes. The peer can
+read only whole TLS records, so over a slow link a larger one would look like silence.
+"""
 _LENGTH = struct.Struct("<I")
+_PREFIX_BYTES = 16
 _READ_BYTES = 16 << 10
 """The most that one TLS read returns. A larger buffer would be mapped and zeroed on every read."""
-_PIECE_BYTES = 64 << 10
-"""The write size. TLS requires that a blocked write is retried with the same bytes."""
 _TCP_USER_TIMEOUT_MS = 2000
 _DUMMY_CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 
@@ -56,7 +59,7 @@ class PeerConnection:
         self.sock: socket.socket | ssl.SSLSocket = sock
         self._secure: ssl.SSLSocket | None = None
         self._received = bytearray()
-        self._queue: deque[bytes] = deque()
+        self._queue: deque[bytes | memoryview] = deque()
         self._queued = 0
         self._piece = b""
         self._handshake_writes = False
@@ -69,6 +72,11 @@ class PeerConnection:
         if self.stage is ConnectionStage.SECURING:
             return self._handshake_writes
         return bool(self._queue or self._piece)
+
+    @property
+    def unfinished(self) -> bytes:
+        """The first bytes of a frame that has arrived only in part, or none."""
+        return bytes(self._received[_LENGTH.size : _LENGTH.size + _PREFIX_BYTES])
 
     def secure(self, context: ssl.SSLContext) -> None:
         """Starts TLS on the connected socket."""
@@ -166,15 +174,14 @@ class PeerConnection:
             del data[:start]
 
     def _next_piece(self) -> bytes:
-        parts, size = [], 0
-        while self._queue and size < _PIECE_BYTES:
-            parts.append(self._queue.popleft())
-            size += len(parts[-1])
-        data = b"".join(parts)
-        if size > _PIECE_BYTES:
-            self._queue.appendleft(data[_PIECE_BYTES:])
-            data = data[:_PIECE_BYTES]
-        return data
+        parts, room = [], PIECE_BYTES
+        while self._queue and room:
+            part = self._queue.popleft()
+            if len(part) > room:
+                self._queue.appendleft(memoryview(part)[room:])
+            parts.append(part[:room])
+            room -= len(parts[-1])
+        return b"".join(parts)
 
 
 def new_socket() -> socket.socket:

@@ -131,12 +131,10 @@ def receive_timeout_now(
 
 def become_follower(raft: RaftState, leader: str, now: float, rand: float) -> RaftState:
     """Records a message from the leader of this term and resets the election timeout."""
-    role = raft.role
-    assert not isinstance(role, Leader), (
+    assert not isinstance(raft.role, Leader), (
         f"both {leader} and {raft.me} are the leader of term {raft.term}"
     )
-    incoming = role.incoming if isinstance(role, Follower) and role.leader == leader else None
-    role = Follower(leader=leader, heard_at=now, incoming=incoming)
+    role = Follower(leader=leader, heard_at=now)
     return replace(raft, role=role, deadline=_deadline(raft, now, rand))
 
 

@@ -5,6 +5,7 @@ one. The wire format is a protobuf `Frame`, and nothing is ever unpickled. An un
 raises `MalformedFrame`, which closes the connection that it came from.
 """
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache
@@ -21,6 +22,8 @@ FORMAT = 1
 
 _SHORT_BYTES = 64
 """The largest frame whose decoding is cached. Most frames of an idle cluster are this small."""
+_LEADER_PREFIX = re.compile(rb"(\x08[\x80-\xff]{0,8}[\x00-\x7f])[\x2a\x42]")
+"""Matches the encoded term of a frame, followed by the tag of `append` or `snapshot_chunk`."""
 
 
 class MalformedFrame(Exception):
@@ -196,6 +199,12 @@ def ping(late_ms: int) -> bytes:
 def decode(data: bytes) -> Message | Ping | None:
     """Decodes a frame. Returns None for a message type that this version does not know."""
     return _decode_cached(data) if len(data) <= _SHORT_BYTES else _decode(data)
+
+
+def implied_heartbeat(prefix: bytes) -> Heartbeat | None:
+    """Returns a heartbeat of the frame's term if these bytes start a leader's message."""
+    found = _LEADER_PREFIX.match(prefix)
+    return found and Heartbeat(term=raft_pb2.Frame.FromString(found[1]).term, round=0)
 
 
 def _decode(data: bytes) -> Message | Ping | None:

@@ -69,7 +69,6 @@ class Follower:
 
     leader: str | None = None
     heard_at: float = NEVER
-    incoming: IncomingSnapshot | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -157,6 +156,8 @@ class RaftState:
     """The last time at which the timeouts were extended after a process pause."""
     connected: frozenset[str] = frozenset()
     """The members that are connected to this one."""
+    incoming: IncomingSnapshot | None = None
+    """The partly received snapshot. It outlasts a pre-vote, so that a stall does not discard it."""
 
     @property
     def leader(self) -> str | None:

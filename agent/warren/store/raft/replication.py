@@ -33,8 +33,10 @@ BATCH_BYTES = 1 << 20
 WINDOW_ENTRIES = 4096
 WINDOW_BYTES = 4 << 20
 """The limit on data that was sent to a follower and is not acknowledged yet."""
-RESEND_CHUNK = 1.0
-"""The seconds without a response after which a snapshot chunk is sent again."""
+RESEND_CHUNK = 10.0
+"""The seconds without a response after which a snapshot chunk is sent again, in case the member
+ignored it. A chunk can take seconds to arrive, and each copy would delay the next chunk as much.
+"""
 
 
 def receive_append(

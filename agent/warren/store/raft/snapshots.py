@@ -13,7 +13,6 @@ from warren.store.raft.messages import AppendAnswer, SnapshotAnswer, SnapshotChu
 from warren.store.raft.raft_state import (
     NEVER,
     Effect,
-    Follower,
     IncomingSnapshot,
     InstallSnapshot,
     Leader,
@@ -32,19 +31,17 @@ def receive_chunk(
 ) -> RaftDecision:
     """Accepts a chunk, or responds with the offset that is expected."""
     raft = elections.become_follower(raft, sender, now, rand)
-    role = raft.role
-    assert isinstance(role, Follower)
     if chunk.index <= raft.commit:
         return RaftDecision(
             raft=raft, effects=(ack_snapshot(raft, sender, chunk.index, chunk.round),)
         )
-    expected = _expected_offset(role.incoming, sender, chunk)
+    expected = _expected_offset(raft.incoming, sender, chunk)
     if chunk.offset != expected or not chunk.data:
         return RaftDecision(raft=raft, effects=(_offset_response(raft, sender, chunk, expected),))
     received = expected + len(chunk.data)
     keep = WriteChunk(offset=expected, data=chunk.data, first=expected == 0)
     if received >= chunk.size:
-        raft = replace(raft, role=replace(role, incoming=None))
+        raft = replace(raft, incoming=None)
         install = InstallSnapshot(
             sender=sender, index=chunk.index, term=chunk.last_term, round=chunk.round
         )
@@ -52,7 +49,7 @@ def receive_chunk(
     incoming = IncomingSnapshot(
         leader=sender, term=chunk.term, index=chunk.index, size=chunk.size, offset=received
     )
-    raft = replace(raft, role=replace(role, incoming=incoming))
+    raft = replace(raft, incoming=incoming)
     effects: tuple[Effect, ...] = (keep, _offset_response(raft, sender, chunk, received))
     return RaftDecision(raft=raft, effects=effects)
 
@@ -66,7 +63,12 @@ def receive_snapshot_response(
         return raft
     known = role.progress[sender]
     sending = known.sending
-    if sending is not None and sending.index == response.index:
+    # The response to a second copy of a chunk asks for the chunk that is already on its way.
+    if (
+        sending is not None
+        and sending.index == response.index
+        and sending.offset != response.offset
+    ):
         sending = OutgoingSnapshot(index=response.index, offset=response.offset, sent_at=NEVER)
     echoed = max(known.acked_round, response.round)
     known = replace(

@@ -71,6 +71,10 @@ class TransportConnection(Protocol):
     def wants_write(self) -> bool:
         """True if data is queued for sending."""
 
+    @property
+    def unfinished(self) -> bytes:
+        """The first bytes of a frame that has arrived only in part, or none."""
+
     def send_frame(self, frame: bytes) -> None:
         """Queues a frame. Raises ConnectionClosed if the peer has stopped reading."""
 
@@ -137,6 +141,7 @@ class Transport(ABC, Generic[C]):
     def tick(self, now: float) -> None:
         """Dials, pings, closes timed-out connections and sends queued data."""
         if now >= self._maintain_at:
+            self._report_progress(now, since=self._maintain_at - _MAINTENANCE_INTERVAL)
             self._maintain_at = now + _MAINTENANCE_INTERVAL
             self._maintain(now)
         for connection in tuple(self._peers.values()):
@@ -155,6 +160,18 @@ class Transport(ABC, Generic[C]):
             connection.close()
         self._all.clear()
         self._peers.clear()
+
+    def _report_progress(self, now: float, *, since: float) -> None:
+        """Counts each further part of a leader's large message as a heartbeat.
+
+        The real heartbeats wait behind that message, for seconds on a link with delay and loss.
+        The node's response also tells the leader that this member is alive.
+        """
+        for peer, connection in self._peers.items():
+            if connection.heard_at > since and (
+                heartbeat := messages.implied_heartbeat(connection.unfinished)
+            ):
+                self._node.receive(peer, heartbeat, now)
 
     def _maintain(self, now: float) -> None:
         reports_delay = now >= self._report_delay_at

@@ -1,5 +1,7 @@
 """Tests the exact bytes that members of other versions send and expect."""
 
+from dataclasses import replace
+
 import pytest
 from warren.store.raft import messages
 from warren.store.raft.entries import LogEntry
@@ -76,6 +78,19 @@ SENT: tuple[tuple[Message, bytes], ...] = (
 def test_a_message_is_encoded_as_released_managers_expect(message: Message, frame: bytes) -> None:
     assert messages.encode(message) == frame
     assert messages.decode(frame) == message
+
+
+@pytest.mark.parametrize("term", [1, 0x2A, 0x2A80, 2**40])
+@pytest.mark.parametrize("message", [each for each, _ in SENT], ids=lambda m: type(m).__name__)
+def test_only_the_start_of_entries_or_of_a_chunk_implies_a_heartbeat(
+    message: Message, term: int
+) -> None:
+    prefix = messages.encode(replace(message, term=term))[:16]
+
+    is_large = isinstance(message, Append | SnapshotChunk)
+    assert messages.implied_heartbeat(prefix) == (
+        Heartbeat(term=term, round=0) if is_large else None
+    )
 
 
 def test_a_ping_has_no_term() -> None:

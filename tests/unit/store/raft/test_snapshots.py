@@ -119,10 +119,9 @@ def test_another_clusters_snapshot_is_rejected() -> None:
 
 
 def _follower(incoming: IncomingSnapshot | None = None) -> RaftState:
-    role = Follower(leader=incoming.leader if incoming else "n1", incoming=incoming)
-    if incoming is not None and incoming.leader != "n1":
-        role = Follower(leader="n1", incoming=incoming)
-    return RaftState(me="n2", timing=Timing(), term=5, role=role)
+    return RaftState(
+        me="n2", timing=Timing(), term=5, role=Follower(leader="n1"), incoming=incoming
+    )
 
 
 def _chunk(*, offset: int) -> SnapshotChunk:
