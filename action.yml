@@ -17,6 +17,9 @@ inputs:
     description: >-
       Instead of `context-file`, the contents of a context file from
       `warren access issue NAME --role deployer --file FILE`. Store it as a secret.
+  fail-on:
+    description: >-
+      With `exposure`, the job fails if the change makes something reachable or readable, and deploys nothing.
   wait-timeout:
     description: How long to wait until all tasks are running.
     default: 5m
@@ -39,6 +42,7 @@ runs:
         OWNER: ${{ inputs.owner }}
         CONTEXT: ${{ inputs.context }}
         CONTEXT_FILE: ${{ inputs.context-file }}
+        FAIL_ON: ${{ inputs.fail-on }}
         WAIT_TIMEOUT: ${{ inputs.wait-timeout }}
         PULL_REQUEST: ${{ github.event.pull_request.number }}
         GH_TOKEN: ${{ inputs.token }}

@@ -23,6 +23,7 @@ from warren.client import contexts
 
 PLAN_BYTES_MAX = 60_000
 """GitHub refuses a comment of more than 65,536 characters."""
+EXPOSURE = "exposure: "
 PAGE_SIZE = 100
 TIMEOUT_SECONDS = 30
 
@@ -35,7 +36,7 @@ def main(plan_file: str, exit_code: str) -> None:
     mark = f"<!-- warren-plan {digest} -->\n"
     title = "Warren plan for" if exit_code == "0" else "Warren rejected"
     heading = f"**{title} {code_span(file)} on {code_span(context.cluster)}**"
-    comment = {"body": f"{mark}{heading}\n\n{code_block(Path(plan_file).read_bytes())}"}
+    comment = {"body": f"{mark}{heading}\n\n{sections(Path(plan_file).read_bytes())}"}
 
     issues = f"/repos/{os.environ['GITHUB_REPOSITORY']}/issues"
     comments = f"{issues}/{os.environ['PULL_REQUEST']}/comments"
@@ -53,13 +54,23 @@ def code_span(text: str) -> str:
     return f"{fence}{padding}{terminal.one_line(text)}{padding}{fence}"
 
 
-def code_block(plan: bytes) -> str:
-    """Return an indented code block, which unlike a fenced one has no end that text can imitate."""
+def sections(plan: bytes) -> str:
+    """Return the plan, with its exposure first."""
     lines = plan.decode(errors="replace").splitlines()
+    exposure = [line.removeprefix(EXPOSURE) for line in lines if line.startswith(EXPOSURE)]
+    first = (
+        f"Exposure:\n\n{code_block(exposure, PLAN_BYTES_MAX // 2)}\nPlan:\n\n" if exposure else ""
+    )
+    rest = [line for line in lines if not line.startswith(EXPOSURE)]
+    return first + code_block(rest, PLAN_BYTES_MAX - len(first.encode()))
+
+
+def code_block(lines: list[str], bytes_max: int) -> str:
+    """Return an indented code block, which unlike a fenced one has no end that text can imitate."""
     block = "".join(f"    {line}\n" for line in lines).encode()
-    if len(block) <= PLAN_BYTES_MAX:
+    if len(block) <= bytes_max:
         return block.decode()
-    kept = block[:PLAN_BYTES_MAX].decode(errors="ignore")
+    kept = block[:bytes_max].decode(errors="ignore")
     return f"{kept}\n\nThe plan is truncated. The job log has the full plan.\n"
 
 

@@ -63,6 +63,16 @@ options:
     type: bool
     default: false
     version_added: 0.4.0
+  fail_on:
+    description:
+      - With V(exposure), the cluster refuses a change that makes something reachable or readable,
+        such as a port, a route or a secret. In check mode, the task returns its plan and fails.
+      - With or without this option, the result of such a change lists those things in C(exposure).
+      - If omitted, the variable C(warren_fail_on) applies.
+    type: list
+    elements: str
+    choices: [exposure]
+    version_added: 0.4.0
 requirements:
   - python >= 3.11
   - The C(warren-cluster) Python package, from the C(agent) directory of this collection

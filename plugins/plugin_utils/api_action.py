@@ -78,9 +78,10 @@ class ApiAction(ForkingAction):
     ) -> dict[str, Any]:
         """Runs the module, with numbers that YAML would alter restored to their source text."""
         self._task.args = as_typed(self._task.args)
-        show_values = self._templar.template((task_vars or {}).get("warren_show_values", ""))
-        if show_values and not self._task.action.endswith("warren_context"):  # It calls no API.
-            self._task.args.setdefault("show_values", show_values)
+        for option in ("show_values", "fail_on"):
+            value = self._templar.template((task_vars or {}).get(f"warren_{option}", ""))
+            if value and not self._task.action.endswith("warren_context"):  # It calls no API.
+                self._task.args.setdefault(option, value)
         return super().run(tmp, task_vars)
 
 

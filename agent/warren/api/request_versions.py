@@ -49,6 +49,11 @@ FIELDS_SINCE: Mapping[tuple[str, str], int] = {
     ("IssueOperatorCertificateRequest", "stacks"): 7,
     ("CreateTokenRequest", "not_after"): 7,
     ("IssueOperatorCertificateRequest", "not_after"): 7,
+    **{
+        (name, "fail_on"): 7
+        for name, message in warren_pb2.DESCRIPTOR.message_types_by_name.items()
+        if "fail_on" in message.fields_by_name
+    },
 }
 """The version of each field that was added to a request, unless a leader may ignore it."""
 

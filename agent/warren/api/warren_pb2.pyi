@@ -13356,12 +13356,15 @@ class PeeringChange(_message.Message):
     BEFORE_FIELD_NUMBER: _builtins.int
     AFTER_FIELD_NUMBER: _builtins.int
     TOKEN_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     token: _builtins.str
     @_builtins.property
     def before(self) -> Global___PeeringView: ...
     @_builtins.property
     def after(self) -> Global___PeeringView: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -13369,10 +13372,11 @@ class PeeringChange(_message.Message):
         before: Global___PeeringView | None = ...,
         after: Global___PeeringView | None = ...,
         token: _builtins.str = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "_before", b"_before", "after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "token", b"token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_after", b"_after", "_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "exposure", b"exposure", "token", b"token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__after: _TypeAlias = _typing.Literal["after"]  # noqa: Y015
     _WhichOneofArgType__after: _TypeAlias = _typing.Literal["_after", b"_after"]  # noqa: Y015
@@ -15321,6 +15325,7 @@ class RolloutActed(_message.Message):
     PLAN_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
     CHANGES_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def view(self) -> Global___RolloutView: ...
@@ -15330,6 +15335,8 @@ class RolloutActed(_message.Message):
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Change]: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -15338,10 +15345,11 @@ class RolloutActed(_message.Message):
         plan: _abc.Iterable[_builtins.str] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
         changes: _abc.Iterable[Global___Change] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["view", b"view"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "changes", b"changes", "plan", b"plan", "view", b"view", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "changes", b"changes", "exposure", b"exposure", "plan", b"plan", "view", b"view", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16064,6 +16072,7 @@ class ServiceApplied(_message.Message):
     ROLLOUT_FIELD_NUMBER: _builtins.int
     ROLLOUT_PLAN_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     version: _builtins.int
     revision: _builtins.int
@@ -16080,6 +16089,8 @@ class ServiceApplied(_message.Message):
     def rollout_plan(self) -> Global___RolloutPlan: ...
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -16093,10 +16104,11 @@ class ServiceApplied(_message.Message):
         rollout: _builtins.str = ...,
         rollout_plan: Global___RolloutPlan | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "_rollout_plan", b"_rollout_plan", "after", b"after", "before", b"before", "rollout_plan", b"rollout_plan"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "_rollout_plan", b"_rollout_plan", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "plan", b"plan", "revision", b"revision", "rollout", b"rollout", "rollout_plan", b"rollout_plan", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "_rollout_plan", b"_rollout_plan", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "exposure", b"exposure", "plan", b"plan", "revision", b"revision", "rollout", b"rollout", "rollout_plan", b"rollout_plan", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__before: _TypeAlias = _typing.Literal["before"]  # noqa: Y015
     _WhichOneofArgType__before: _TypeAlias = _typing.Literal["_before", b"_before"]  # noqa: Y015
@@ -16301,6 +16313,7 @@ class SecretApplied(_message.Message):
     NUMBER_FIELD_NUMBER: _builtins.int
     ROLLOUTS_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     version: _builtins.int
     number: _builtins.int
@@ -16314,6 +16327,8 @@ class SecretApplied(_message.Message):
     def rollouts(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -16325,10 +16340,11 @@ class SecretApplied(_message.Message):
         number: _builtins.int = ...,
         rollouts: _abc.Mapping[_builtins.str, _builtins.str] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "number", b"number", "rollouts", b"rollouts", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "exposure", b"exposure", "number", b"number", "rollouts", b"rollouts", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__before: _TypeAlias = _typing.Literal["before"]  # noqa: Y015
     _WhichOneofArgType__before: _TypeAlias = _typing.Literal["_before", b"_before"]  # noqa: Y015
@@ -16370,6 +16386,7 @@ class ConfigApplied(_message.Message):
     DATA_BEFORE_FIELD_NUMBER: _builtins.int
     DATA_AFTER_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     version: _builtins.int
     number: _builtins.int
@@ -16385,6 +16402,8 @@ class ConfigApplied(_message.Message):
     def rollouts(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]: ...
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -16398,10 +16417,11 @@ class ConfigApplied(_message.Message):
         data_before: _builtins.bytes = ...,
         data_after: _builtins.bytes = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "data_after", b"data_after", "data_before", b"data_before", "number", b"number", "rollouts", b"rollouts", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "data_after", b"data_after", "data_before", b"data_before", "exposure", b"exposure", "number", b"number", "rollouts", b"rollouts", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__before: _TypeAlias = _typing.Literal["before"]  # noqa: Y015
     _WhichOneofArgType__before: _TypeAlias = _typing.Literal["_before", b"_before"]  # noqa: Y015
@@ -17151,6 +17171,7 @@ class ApplyServiceRequest(_message.Message):
     FORESEE_FIELD_NUMBER: _builtins.int
     FORESEEN_FIELD_NUMBER: _builtins.int
     UPDATE_OVERRIDE_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     expected_version: _builtins.int
     dry_run: _builtins.bool
     foresee: _builtins.bool
@@ -17165,6 +17186,12 @@ class ApplyServiceRequest(_message.Message):
     def foreseen(self) -> _containers.RepeatedCompositeFieldContainer[Global___ServiceSpec]:
         """The dry run assumes that these services were applied first. Only their ports and routes count."""
 
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """With "exposure", a change that makes something reachable or readable is refused. A dry run
+        succeeds. The response lists those things in `exposure`, with or without this field.
+        """
+
     def __init__(
         self,
         *,
@@ -17175,10 +17202,11 @@ class ApplyServiceRequest(_message.Message):
         foresee: _builtins.bool = ...,
         foreseen: _abc.Iterable[Global___ServiceSpec] | None = ...,
         update_override: _builtins.str = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "foresee", b"foresee", "foreseen", b"foreseen", "spec", b"spec", "update_override", b"update_override"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "fields", b"fields", "foresee", b"foresee", "foreseen", b"foreseen", "spec", b"spec", "update_override", b"update_override"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -17276,19 +17304,23 @@ class DeleteServiceRequest(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     expected_version: _builtins.int
     dry_run: _builtins.bool
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "name", b"name"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "name", b"name"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -17300,18 +17332,22 @@ class DeleteServiceResponse(_message.Message):
 
     CHANGED_FIELD_NUMBER: _builtins.int
     PLAN_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         changed: _builtins.bool = ...,
         plan: _abc.Iterable[_builtins.str] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "plan", b"plan"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "exposure", b"exposure", "plan", b"plan"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -17434,6 +17470,7 @@ class RolloutActRequest(_message.Message):
     REVISION_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     service: _builtins.str
     rollout: _builtins.str
     dry_run: _builtins.bool
@@ -17443,6 +17480,8 @@ class RolloutActRequest(_message.Message):
     reason: _builtins.str
     expected_version: _builtins.int
     """The version of the service."""
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -17454,10 +17493,11 @@ class RolloutActRequest(_message.Message):
         revision: _builtins.int = ...,
         reason: _builtins.str = ...,
         expected_version: _builtins.int = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "full", b"full", "reason", b"reason", "revision", b"revision", "rollout", b"rollout", "service", b"service", "step", b"step"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "full", b"full", "reason", b"reason", "revision", b"revision", "rollout", b"rollout", "service", b"service", "step", b"step"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -17634,6 +17674,7 @@ class ApplySecretRequest(_message.Message):
     VALUE_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     value: _builtins.bytes
     expected_version: _builtins.int
     dry_run: _builtins.bool
@@ -17641,6 +17682,8 @@ class ApplySecretRequest(_message.Message):
     def spec(self) -> Global___SecretSpec: ...
     @_builtins.property
     def fields(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -17649,10 +17692,11 @@ class ApplySecretRequest(_message.Message):
         value: _builtins.bytes | None = ...,
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_value", b"_value", "spec", b"spec", "value", b"value"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_value", b"_value", "dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "spec", b"spec", "value", b"value"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_value", b"_value", "dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "fields", b"fields", "spec", b"spec", "value", b"value"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__value: _TypeAlias = _typing.Literal["value"]  # noqa: Y015
     _WhichOneofArgType__value: _TypeAlias = _typing.Literal["_value", b"_value"]  # noqa: Y015
@@ -17935,6 +17979,7 @@ class ApplyConfigRequest(_message.Message):
     VALUE_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     value: _builtins.bytes
     expected_version: _builtins.int
     dry_run: _builtins.bool
@@ -17942,6 +17987,8 @@ class ApplyConfigRequest(_message.Message):
     def spec(self) -> Global___ConfigSpec: ...
     @_builtins.property
     def fields(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -17950,10 +17997,11 @@ class ApplyConfigRequest(_message.Message):
         value: _builtins.bytes | None = ...,
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_value", b"_value", "spec", b"spec", "value", b"value"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_value", b"_value", "dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "spec", b"spec", "value", b"value"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_value", b"_value", "dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "fields", b"fields", "spec", b"spec", "value", b"value"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__value: _TypeAlias = _typing.Literal["value"]  # noqa: Y015
     _WhichOneofArgType__value: _TypeAlias = _typing.Literal["_value", b"_value"]  # noqa: Y015
@@ -18164,6 +18212,7 @@ class RouteApplied(_message.Message):
     CHANGES_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     version: _builtins.int
     @_builtins.property
@@ -18174,6 +18223,8 @@ class RouteApplied(_message.Message):
     def changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Change]: ...
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -18183,10 +18234,11 @@ class RouteApplied(_message.Message):
         changes: _abc.Iterable[Global___Change] | None = ...,
         version: _builtins.int = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "exposure", b"exposure", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__before: _TypeAlias = _typing.Literal["before"]  # noqa: Y015
     _WhichOneofArgType__before: _TypeAlias = _typing.Literal["_before", b"_before"]  # noqa: Y015
@@ -18206,6 +18258,7 @@ class ApplyRouteRequest(_message.Message):
     DRY_RUN_FIELD_NUMBER: _builtins.int
     FORESEEN_FIELD_NUMBER: _builtins.int
     FORESEE_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     expected_version: _builtins.int
     dry_run: _builtins.bool
     foresee: _builtins.bool
@@ -18216,6 +18269,8 @@ class ApplyRouteRequest(_message.Message):
     def fields(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def foreseen(self) -> _containers.RepeatedCompositeFieldContainer[Global___ServiceSpec]: ...
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -18225,10 +18280,11 @@ class ApplyRouteRequest(_message.Message):
         dry_run: _builtins.bool = ...,
         foreseen: _abc.Iterable[Global___ServiceSpec] | None = ...,
         foresee: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "foresee", b"foresee", "foreseen", b"foreseen", "spec", b"spec"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "fields", b"fields", "foresee", b"foresee", "foreseen", b"foreseen", "spec", b"spec"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -18302,19 +18358,23 @@ class DeleteRouteRequest(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     expected_version: _builtins.int
     dry_run: _builtins.bool
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "name", b"name"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "name", b"name"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -18325,15 +18385,19 @@ class DeleteRouteResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     CHANGED_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         changed: _builtins.bool = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "exposure", b"exposure"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -18594,6 +18658,7 @@ class ApplyImportRequest(_message.Message):
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
     FORESEE_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     expected_version: _builtins.int
     dry_run: _builtins.bool
     foresee: _builtins.bool
@@ -18601,6 +18666,8 @@ class ApplyImportRequest(_message.Message):
     def spec(self) -> Global___ImportSpec: ...
     @_builtins.property
     def fields(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -18609,10 +18676,11 @@ class ApplyImportRequest(_message.Message):
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
         foresee: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "foresee", b"foresee", "spec", b"spec"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "fields", b"fields", "foresee", b"foresee", "spec", b"spec"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -18630,6 +18698,7 @@ class ImportApplied(_message.Message):
     VERSION_FIELD_NUMBER: _builtins.int
     PLAN_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     version: _builtins.int
     @_builtins.property
@@ -18644,6 +18713,8 @@ class ImportApplied(_message.Message):
     def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -18655,10 +18726,11 @@ class ImportApplied(_message.Message):
         version: _builtins.int = ...,
         plan: _abc.Iterable[_builtins.str] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "view", b"view"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "plan", b"plan", "version", b"version", "view", b"view", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_before", b"_before", "after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "exposure", b"exposure", "plan", b"plan", "version", b"version", "view", b"view", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__before: _TypeAlias = _typing.Literal["before"]  # noqa: Y015
     _WhichOneofArgType__before: _TypeAlias = _typing.Literal["_before", b"_before"]  # noqa: Y015
@@ -18734,19 +18806,23 @@ class DeleteImportRequest(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     expected_version: _builtins.int
     dry_run: _builtins.bool
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "name", b"name"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "name", b"name"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -18758,18 +18834,22 @@ class DeleteImportResponse(_message.Message):
 
     CHANGED_FIELD_NUMBER: _builtins.int
     PLAN_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def plan(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         changed: _builtins.bool = ...,
         plan: _abc.Iterable[_builtins.str] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "plan", b"plan"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "exposure", b"exposure", "plan", b"plan"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -19935,6 +20015,7 @@ class ApplyNodeRequest(_message.Message):
     LEASE_FIELD_NUMBER: _builtins.int
     DRAIN_DEADLINE_FIELD_NUMBER: _builtins.int
     MOVE_VOLUMES_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     expected_version: _builtins.int
     dry_run: _builtins.bool
@@ -19948,6 +20029,8 @@ class ApplyNodeRequest(_message.Message):
     def lease(self) -> Global___LeaseClaim: ...
     @_builtins.property
     def drain_deadline(self) -> _duration_pb2.Duration: ...
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -19959,10 +20042,11 @@ class ApplyNodeRequest(_message.Message):
         lease: Global___LeaseClaim | None = ...,
         drain_deadline: _duration_pb2.Duration | None = ...,
         move_volumes: _builtins.bool | None = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_lease", b"_lease", "_move_volumes", b"_move_volumes", "drain_deadline", b"drain_deadline", "lease", b"lease", "move_volumes", b"move_volumes", "spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_lease", b"_lease", "_move_volumes", b"_move_volumes", "drain_deadline", b"drain_deadline", "dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "lease", b"lease", "move_volumes", b"move_volumes", "name", b"name", "spec", b"spec"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_lease", b"_lease", "_move_volumes", b"_move_volumes", "drain_deadline", b"drain_deadline", "dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "fields", b"fields", "lease", b"lease", "move_volumes", b"move_volumes", "name", b"name", "spec", b"spec"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__lease: _TypeAlias = _typing.Literal["lease"]  # noqa: Y015
     _WhichOneofArgType__lease: _TypeAlias = _typing.Literal["_lease", b"_lease"]  # noqa: Y015
@@ -20012,6 +20096,7 @@ class ApplyNodeResponse(_message.Message):
     MOVING_VOLUMES_FIELD_NUMBER: _builtins.int
     PLAN_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def before(self) -> Global___NodeSpec: ...
@@ -20035,6 +20120,8 @@ class ApplyNodeResponse(_message.Message):
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """For a drained node: the data in image volumes that the drain discards."""
 
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -20046,10 +20133,11 @@ class ApplyNodeResponse(_message.Message):
         moving_volumes: _abc.Iterable[_builtins.str] | None = ...,
         plan: _abc.Iterable[_builtins.str] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "moving_volumes", b"moving_volumes", "pinned", b"pinned", "plan", b"plan", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "exposure", b"exposure", "moving_volumes", b"moving_volumes", "pinned", b"pinned", "plan", b"plan", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -21097,12 +21185,15 @@ class ApplyClusterRequest(_message.Message):
     FIELDS_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     expected_version: _builtins.int
     dry_run: _builtins.bool
     @_builtins.property
     def spec(self) -> Global___ClusterSpec: ...
     @_builtins.property
     def fields(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -21110,10 +21201,11 @@ class ApplyClusterRequest(_message.Message):
         fields: _abc.Iterable[_builtins.str] | None = ...,
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["spec", b"spec"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fields", b"fields", "spec", b"spec"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "fields", b"fields", "spec", b"spec"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -21128,6 +21220,7 @@ class ApplyClusterResponse(_message.Message):
     AFTER_FIELD_NUMBER: _builtins.int
     CHANGES_FIELD_NUMBER: _builtins.int
     WARNINGS_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def before(self) -> Global___ClusterSpec: ...
@@ -21137,6 +21230,8 @@ class ApplyClusterResponse(_message.Message):
     def changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___Change]: ...
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -21145,10 +21240,11 @@ class ApplyClusterResponse(_message.Message):
         after: Global___ClusterSpec | None = ...,
         changes: _abc.Iterable[Global___Change] | None = ...,
         warnings: _abc.Iterable[_builtins.str] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["after", b"after", "before", b"before", "changed", b"changed", "changes", b"changes", "exposure", b"exposure", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -21156,7 +21252,7 @@ Global___ApplyClusterResponse: _TypeAlias = ApplyClusterResponse  # noqa: Y015
 
 @_typing.final
 class ApplyDeclarationRequest(_message.Message):
-    """Applies a declaration atomically. The `dry_run` of this request applies to all its members.
+    """Applies a declaration atomically. Its own `dry_run` and `fail_on` replace those of its members.
     `prune` deletes the objects of `owner` that are not listed; volumes and their data are deleted
     only with `prune_volumes`. `take_over` also claims objects that belong to another owner.
     """
@@ -21185,6 +21281,7 @@ class ApplyDeclarationRequest(_message.Message):
     CUSTOM_RESOURCES_FIELD_NUMBER: _builtins.int
     TRY_POLICIES_FIELD_NUMBER: _builtins.int
     SPARE_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     owner: _builtins.str
     prune: _builtins.bool
     prune_volumes: _builtins.bool
@@ -21225,6 +21322,8 @@ class ApplyDeclarationRequest(_message.Message):
     def spare(self) -> _containers.RepeatedCompositeFieldContainer[Global___ObjectKey]:
         """Not pruned, nor are the objects that such a service uses."""
 
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -21250,10 +21349,11 @@ class ApplyDeclarationRequest(_message.Message):
         custom_resources: _abc.Iterable[Global___ApplyCustomResourceRequest] | None = ...,
         try_policies: _builtins.bool = ...,
         spare: _abc.Iterable[Global___ObjectKey] | None = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "cluster", b"cluster", "lease", b"lease"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "admission_policies", b"admission_policies", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "dry_run", b"dry_run", "forget_keys", b"forget_keys", "imports", b"imports", "lease", b"lease", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "spare", b"spare", "take_over", b"take_over", "try_policies", b"try_policies", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "_lease", b"_lease", "admission_policies", b"admission_policies", "allow_empty", b"allow_empty", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "dry_run", b"dry_run", "fail_on", b"fail_on", "forget_keys", b"forget_keys", "imports", b"imports", "lease", b"lease", "nodes", b"nodes", "owner", b"owner", "prune", b"prune", "prune_keys", b"prune_keys", "prune_volumes", b"prune_volumes", "routes", b"routes", "secrets", b"secrets", "services", b"services", "spare", b"spare", "take_over", b"take_over", "try_policies", b"try_policies", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015
@@ -21351,6 +21451,7 @@ class DeclarationApplied(_message.Message):
     CUSTOM_RESOURCE_DEFINITIONS_FIELD_NUMBER: _builtins.int
     CUSTOM_RESOURCES_FIELD_NUMBER: _builtins.int
     QUOTAS_FIELD_NUMBER: _builtins.int
+    EXPOSURE_FIELD_NUMBER: _builtins.int
     changed: _builtins.bool
     @_builtins.property
     def secrets(self) -> _containers.RepeatedCompositeFieldContainer[Global___SecretApplied]: ...
@@ -21386,6 +21487,8 @@ class DeclarationApplied(_message.Message):
     def quotas(self) -> _containers.RepeatedCompositeFieldContainer[Global___StackUsage]:
         """In a dry run, the usage that the services' stacks would have, if they have a quota."""
 
+    @_builtins.property
+    def exposure(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -21405,10 +21508,11 @@ class DeclarationApplied(_message.Message):
         custom_resource_definitions: _abc.Iterable[Global___CustomResourceDefinitionApplied] | None = ...,
         custom_resources: _abc.Iterable[Global___CustomResourceApplied] | None = ...,
         quotas: _abc.Iterable[Global___StackUsage] | None = ...,
+        exposure: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "cluster", b"cluster"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "admission_policies", b"admission_policies", "changed", b"changed", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "imports", b"imports", "nodes", b"nodes", "provenances", b"provenances", "pruned", b"pruned", "quotas", b"quotas", "routes", b"routes", "secrets", b"secrets", "services", b"services", "undeclared_keys", b"undeclared_keys", "volumes", b"volumes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_cluster", b"_cluster", "admission_policies", b"admission_policies", "changed", b"changed", "cluster", b"cluster", "configs", b"configs", "custom_resource_definitions", b"custom_resource_definitions", "custom_resources", b"custom_resources", "exposure", b"exposure", "imports", b"imports", "nodes", b"nodes", "provenances", b"provenances", "pruned", b"pruned", "quotas", b"quotas", "routes", b"routes", "secrets", b"secrets", "services", b"services", "undeclared_keys", b"undeclared_keys", "volumes", b"volumes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__cluster: _TypeAlias = _typing.Literal["cluster"]  # noqa: Y015
     _WhichOneofArgType__cluster: _TypeAlias = _typing.Literal["_cluster", b"_cluster"]  # noqa: Y015
@@ -21429,6 +21533,7 @@ class InvitePeerRequest(_message.Message):
     MANAGER_ADDRESSES_FIELD_NUMBER: _builtins.int
     RESET_MANAGER_ADDRESSES_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     reset_manager_addresses: _builtins.bool
     dry_run: _builtins.bool
@@ -21436,6 +21541,8 @@ class InvitePeerRequest(_message.Message):
     def expires_in(self) -> _duration_pb2.Duration: ...
     @_builtins.property
     def manager_addresses(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -21444,10 +21551,11 @@ class InvitePeerRequest(_message.Message):
         manager_addresses: _abc.Iterable[_builtins.str] | None = ...,
         reset_manager_addresses: _builtins.bool = ...,
         dry_run: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["expires_in", b"expires_in"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expires_in", b"expires_in", "manager_addresses", b"manager_addresses", "name", b"name", "reset_manager_addresses", b"reset_manager_addresses"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expires_in", b"expires_in", "fail_on", b"fail_on", "manager_addresses", b"manager_addresses", "name", b"name", "reset_manager_addresses", b"reset_manager_addresses"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -21460,19 +21568,23 @@ class AcceptPeeringRequest(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     TOKEN_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     token: _builtins.str
     dry_run: _builtins.bool
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
         token: _builtins.str = ...,
         dry_run: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "name", b"name", "token", b"token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "fail_on", b"fail_on", "name", b"name", "token", b"token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -21546,19 +21658,23 @@ class ChangePeeringRequest(_message.Message):
     NAME_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     DRY_RUN_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     expected_version: _builtins.int
     dry_run: _builtins.bool
+    @_builtins.property
+    def fail_on(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
         name: _builtins.str = ...,
         expected_version: _builtins.int = ...,
         dry_run: _builtins.bool = ...,
+        fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "name", b"name"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "name", b"name"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

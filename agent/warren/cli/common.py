@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from warren.cli.output import terminal
 from warren.cli.parser import Parser
 from warren.model.errors import InvalidInput
+from warren.model.exposure import EXPOSURE
 from warren.model.image_names import with_short_digests
 from warren.model.units import parse_duration
 
@@ -85,9 +86,16 @@ def add_dry_run_option(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def add_fail_on_option(parser: argparse.ArgumentParser) -> None:
+    """Adds `--fail-on` to a command that can make something reachable or readable."""
+    more = "refuse a change that makes something reachable or readable, and fail its dry run"
+    parser.add_argument("--fail-on", action="append", choices=(EXPOSURE,), default=[], help=more)
+
+
 def add_plan_options(parser: argparse.ArgumentParser) -> None:
-    """Adds `--dry-run` and `--show-values` to a command whose plan shows the changed fields."""
+    """Adds the options of a command whose plan shows the changed fields."""
     add_dry_run_option(parser)
+    add_fail_on_option(parser)
     more = "show the values of env and other fields that may hold credentials in the plan"
     parser.add_argument("--show-values", action="store_true", help=more)
 
@@ -105,8 +113,25 @@ def dry_run_mark(options: Options) -> str:
 def client(options: Options) -> "Client":
     """Returns a client for the cluster selected by the options, the environment, or this host."""
     from warren.client import connect
+    from warren.client.exposure import ExposureGate
 
-    return connect(context=options.context, timeout=options.timeout)
+    if "exposure" not in options:
+        is_plan = getattr(options, "dry_run", False)
+        options.exposure = ExposureGate(getattr(options, "fail_on", ()), shows_plan=is_plan)
+    connected = connect(context=options.context, timeout=options.timeout)
+    connected.exposure = options.exposure
+    return connected
+
+
+def _planned_exposure(options: Options) -> list[str]:
+    return options.exposure.lines if "exposure" in options and options.exposure.shows_plan else []
+
+
+def end_plan(options: Options) -> None:
+    """Prints what a dry run would make reachable or readable, and applies `--fail-on` to it."""
+    if lines := _planned_exposure(options):
+        print_text(options, *(f"{EXPOSURE}: {terminal.one_line(line)}" for line in lines))
+        options.exposure.check()
 
 
 def show(options: Options, data: Any, headers: Sequence[str], rows: Sequence[Sequence[str]]) -> int:
@@ -152,7 +177,13 @@ def print_text(options: Options, *lines: str) -> None:
 
 
 def show_data(options: Options, data: Any) -> int:
-    """Prints data as JSON with `-o json`, and as YAML otherwise."""
+    """Prints data as JSON with `-o json`, and as YAML otherwise.
+
+    The exposure of a dry run belongs to the whole change. In a list, the first item gets it.
+    """
+    if lines := _planned_exposure(options):
+        more = {EXPOSURE: lines}
+        data = [data[0] | more, *data[1:]] if isinstance(data, list) else data | more
     if options.output == "json":
         print(json.dumps(data, indent=2, ensure_ascii=False))
     else:

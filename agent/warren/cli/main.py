@@ -50,6 +50,7 @@ def _run(words: list[str]) -> int:
     try:
         code: int = options.run(options)
         sys.stdout.flush()
+        common.end_plan(options)
     except WarrenError as error:
         from warren.cli.output import hints
 

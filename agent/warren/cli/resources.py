@@ -102,6 +102,7 @@ class Group:
 
         parser = self.add("rm", f"remove {self._plural}{about}", run or rm, many=True)
         common.add_dry_run_option(parser)
+        common.add_fail_on_option(parser)
         return parser
 
     @property

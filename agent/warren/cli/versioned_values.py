@@ -160,6 +160,7 @@ def _add_export_and_delay(parser: argparse.ArgumentParser) -> None:
 
 def _add_dry_run_and_wait(parser: argparse.ArgumentParser) -> None:
     common.add_dry_run_option(parser)
+    common.add_fail_on_option(parser)
     wait_options.add_wait_options(parser)
 
 

@@ -85,6 +85,8 @@ class DeclarationApplied:
     """The keys that the owner declared earlier and now omits. They keep their values."""
     quotas: tuple[StackUsage, ...] = ()
     """In a dry run, the usage that the services' stacks would have, if they have a quota."""
+    exposure: tuple[str, ...] = ()
+    """What the change makes reachable or readable."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -45,6 +45,7 @@ from warren.client.calls.usage_calls import UsageCalls
 from warren.client.calls.volume_calls import VolumeCalls
 from warren.client.commands import RunningCommand
 from warren.client.connection import Connection, ConnectionOptions, resolve
+from warren.client.exposure import ExposureGate
 from warren.model.clusters import ClusterSpec
 from warren.model.errors import DeadlineExceeded, Unavailable, WarrenError
 from warren.model.events import Event
@@ -147,6 +148,8 @@ class Client(
         """
         self.mark = ""
         """The most recent mark that a response carried. See `api/context_fingerprint.py`."""
+        self.exposure = ExposureGate()
+        """What the calls so far have made reachable or readable. Replace it to set `fail_on`."""
 
     def __enter__(self) -> "Client":
         return self
@@ -449,6 +452,7 @@ class Client(
     def _call(
         self, method: str, request: Any, *, timeout: float | None = None, duration: float = 0.0
     ) -> Any:
+        self.exposure.prepare(request)
         self._fit(request)
         dry_run = getattr(request, "dry_run", False)
         attempts = Attempts(
@@ -468,6 +472,7 @@ class Client(
             self._record_forwarding(marks.get(status.LEADER_KEY, ""))
             if getattr(response, "changed", False) and not dry_run:
                 self.has_changed = True
+            self.exposure.record(response)
             return response
 
         return self._retry(attempts, ask)

@@ -38,6 +38,16 @@ _MARK_BYTES = 4
 _CALL = re.compile(r"[A-Za-z0-9_-]{1,64}")
 
 
+@dataclass(slots=True, kw_only=True, eq=False)
+class ExposureCheck:
+    """The exposure diff of one call."""
+
+    refuses: bool
+    """True if a change that has lines must be refused."""
+    lines: tuple[str, ...] = ()
+    """The lines of the latest decision. Written by `execute_write`."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ApiCaller:
     """The identity of the client that makes a call, and the call's retry metadata."""
@@ -60,6 +70,8 @@ class ApiCaller:
     """The job that the call is part of, as claimed by the client."""
     guard: Callable[[Any], Any] | None = None
     """Adds the conditions of a ConditionalWrite to the function that decides the write."""
+    exposure: ExposureCheck | None = None
+    """Set for the methods that can make something reachable or readable."""
     scope: StackScope | None = None
     """The stacks that the credential is limited to. `with_current_roles` sets it."""
 

@@ -12,6 +12,7 @@ from google.protobuf.message import Message
 
 from warren.api import convert, methods, warren_pb2
 from warren.core.cluster.failure_detector import Silence
+from warren.manager.api import exposure
 from warren.manager.api.accesses import AccessesApi
 from warren.manager.api.admission_policies import AdmissionPoliciesApi
 from warren.manager.api.audit import AuditApi
@@ -207,11 +208,13 @@ def _register(service: str, handlers: dict[str, Any]) -> dict[str, RpcHandler]:
             kind = "session" if service in ("Dispatcher", "Peers") else "duplex"
         message = message_factory.GetMessageClass(schema.input_type)
         method = methods.BY_NAME[service, name]
+        can_expose = "fail_on" in schema.input_type.fields_by_name
+        serve: Any = exposure.reporting(handler) if can_expose else handler
         registry[method.path] = RpcHandler(
             request=message,
             method=method,
             stale=_stale_reader(message) if kind == "unary" else None,
-            **{kind: handler},
+            **{kind: serve},
         )
     return registry
 

@@ -98,6 +98,8 @@ class ImportApplied:
     plan: tuple[str, ...] = ()
     """The status of each peer, one line each, also if nothing changes."""
     warnings: tuple[str, ...] = ()
+    exposure: tuple[str, ...] = ()
+    """What the change makes reachable or readable."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -146,6 +146,8 @@ class PeeringChange:
     after: PeeringView | None = None
     token: Secret = Secret("")
     """The invitation token. It is returned only when the invitation is created."""
+    exposure: tuple[str, ...] = ()
+    """What the change makes reachable or readable."""
 
 
 LinkReports = Mapping[str, LinkReport]

@@ -43,3 +43,5 @@ class RouteApplied:
     changes: tuple[Change, ...] = ()
     version: int = 0
     warnings: tuple[str, ...] = ()
+    exposure: tuple[str, ...] = ()
+    """What the change makes reachable or readable."""

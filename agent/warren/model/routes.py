@@ -300,6 +300,22 @@ class Route:
         return f"{self.host}:443" if self.takes_other_tls else f"{self.host}{self.path}"
 
     @property
+    def prefixes(self) -> tuple[str, ...]:
+        """The texts that the route's paths start with, once `PATH_END` is appended to them."""
+        if self.path_match is PathMatch.EXACT:
+            return (self.path + web_addresses.PATH_END,)
+        if self.path_match is PathMatch.PREFIX and self.path != "/":
+            return (self.path,)
+        stem = self.path.rstrip("/")
+        segments = f"{stem}/", stem + web_addresses.PATH_END
+        return (f"{self.path}/",) if self.subpaths_only else segments
+
+    @property
+    def auth_services(self) -> tuple[str, ...]:
+        """The service that authenticates the route's requests, if there is one."""
+        return () if self.forward_auth is None else (self.forward_auth.service,)
+
+    @property
     def takes_other_tls(self) -> bool:
         """True for the catch-all passthrough route, which leaves plain HTTP to other routes."""
         return self.tls is RouteTls.PASSTHROUGH and self.host == web_addresses.ANY_HOST

@@ -199,6 +199,8 @@ class RolloutActed:
     """The problems that a rollback leaves behind, such as a caller that is locked out."""
     changes: tuple[Change, ...] = ()
     """The changes to the service's spec, for an abort or a rollback."""
+    exposure: tuple[str, ...] = ()
+    """What the change makes reachable or readable."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -486,6 +488,8 @@ class ServiceApplied:
     """The structured form of `plan`, if the change starts a rollout."""
     warnings: tuple[str, ...] = ()
     """The dependencies that a dry run assumed but that do not exist yet."""
+    exposure: tuple[str, ...] = ()
+    """What the change makes reachable or readable."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -589,6 +593,8 @@ class SecretApplied:
     rollouts: Mapping[str, str] = field(default_factory=dict)
     """The IDs of the rollouts that the new version starts, by service."""
     warnings: tuple[str, ...] = ()
+    exposure: tuple[str, ...] = ()
+    """What the change makes reachable or readable."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -605,6 +611,8 @@ class ConfigApplied:
     data_before: bytes = field(default=b"", repr=False)
     data_after: bytes = field(default=b"", repr=False)
     warnings: tuple[str, ...] = ()
+    exposure: tuple[str, ...] = ()
+    """What the change makes reachable or readable."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

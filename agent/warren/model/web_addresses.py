@@ -11,6 +11,8 @@ from urllib.parse import quote, urlsplit
 
 ANY_HOST = "*"
 """The host of a catch-all route."""
+PATH_END = "?"
+"""The text that marks the end of a path in a lookup. A path cannot contain a question mark."""
 _LABEL = r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?"
 _HOST = re.compile(rf"(\*\.)?{_LABEL}(\.{_LABEL})*")
 _HOST_MAX = 253

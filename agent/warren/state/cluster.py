@@ -169,6 +169,10 @@ class ClusterState(Cached):
         """Returns the services that have a route with this host among its `tls_hosts`."""
         return self._service_index().by_tls_host.get(host, frozenset())
 
+    def services_authenticated_by(self, name: str) -> frozenset[str]:
+        """Returns the services that have a route whose `forward_auth` names this service."""
+        return self._service_index().by_auth.get(name, frozenset())
+
     def holders_in_stack(self, stack: str, name: str) -> frozenset[str]:
         """Returns the services that have this DNS name in the stack."""
         return self._service_index().by_stack_name.get(f"{stack}/{name}", frozenset())

@@ -19,6 +19,7 @@ class RouteIndex:
     by_address: Mapping[str, frozenset[str]] = field(default_factory=dict)
     by_tls_host: Mapping[str, frozenset[str]] = field(default_factory=dict)
     by_service: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    by_auth: Mapping[str, frozenset[str]] = field(default_factory=dict)
 
 
 def advance(before: RouteIndex, routes: Mapping[str, StoredRoute]) -> RouteIndex:
@@ -31,4 +32,5 @@ def advance(before: RouteIndex, routes: Mapping[str, StoredRoute]) -> RouteIndex
         by_address=maps.regrouped(before.by_address, changed, lambda each: (each.spec.address,)),
         by_tls_host=maps.regrouped(before.by_tls_host, changed, lambda each: each.spec.tls_hosts),
         by_service=maps.regrouped(before.by_service, changed, lambda each: (each.spec.service,)),
+        by_auth=maps.regrouped(before.by_auth, changed, lambda each: each.spec.auth_services),
     )

@@ -40,6 +40,8 @@ class ServiceIndex:
     """The names of the services that have a DNS name in a stack, by `STACK/NAME`."""
     by_tls_host: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """The names of the services that have a route, by each of its `tls_hosts`."""
+    by_auth: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    """The names of the services that have a route with `forward_auth`, by its service."""
     by_volume: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """The names of the services that mount a volume, by its name or by a key of `_volumes`."""
 
@@ -93,6 +95,7 @@ def advance(before: ServiceIndex, services: Mapping[str, Service]) -> ServiceInd
         by_ranking=maps.regrouped(before.by_ranking, specs, _ranking),
         by_stack_name=maps.regrouped(before.by_stack_name, specs, _stack_names),
         by_tls_host=maps.regrouped(before.by_tls_host, specs, _tls_hosts),
+        by_auth=maps.regrouped(before.by_auth, specs, _auth_services),
         by_volume=maps.regrouped(before.by_volume, specs, _volumes),
     )
 
@@ -128,6 +131,10 @@ def _stack_names(spec: ServiceSpec) -> Iterable[str]:
 
 def _tls_hosts(spec: ServiceSpec) -> Iterable[str]:
     return (host for route in spec.routes for host in route.tls_hosts)
+
+
+def _auth_services(spec: ServiceSpec) -> Iterable[str]:
+    return (name for route in spec.routes for name in route.auth_services)
 
 
 def _volumes(spec: ServiceSpec) -> Iterator[str]:

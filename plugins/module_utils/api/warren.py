@@ -51,6 +51,7 @@ CONNECTION_ARGUMENTS: dict[str, Any] = {
     "timeout": {"type": "float", "default": 10.0},
     "origin": {"type": "str"},
     "show_values": {"type": "bool", "default": False},
+    "fail_on": {"type": "list", "elements": "str", "choices": ["exposure"]},
 }
 
 WAIT_ARGUMENTS: dict[str, Any] = {
@@ -75,6 +76,18 @@ class WarrenModule(AnsibleModule):
             **settings,
         )
         require_warren(self)
+
+    def exit_json(self, **result: Any) -> None:
+        """Exits with the exposure diff in the result. In check mode, `fail_on` fails here."""
+        if self._clients and hasattr(self._clients[0], "exposure"):
+            gate = self._clients[0].exposure
+            result = _with_exposure(result, gate.lines)
+            try:
+                gate.check()
+            except WarrenError as error:
+                kind = type(error).__name__
+                self.fail_json(**{**result, "msg": str(error), "error": kind, "path": ""})
+        super().exit_json(**result)
 
     def fail_json(self, msg: str, **result: Any) -> None:
         """Fails with a sanitized message, because Ansible prints untrusted text in it verbatim.
@@ -123,6 +136,12 @@ class WarrenModule(AnsibleModule):
             timeout=self.params["timeout"],
             **more,
         )
+        fail_on = self.params["fail_on"] or ()
+        if hasattr(client, "exposure"):
+            gate = type(client.exposure)(fail_on, shows_plan=self.check_mode)
+            client.exposure = self._clients[0].exposure if self._clients else gate
+        elif fail_on:
+            raise InvalidInput("requires a newer warren-cluster package", path="fail_on")
         self._clients.append(client)
         return client
 
@@ -143,6 +162,21 @@ class WarrenModule(AnsibleModule):
             return parse_claim(text) if text else None
         except ValueError as error:
             raise InvalidInput(str(error), path=option) from None
+
+
+def _with_exposure(result: dict[str, Any], lines: list[str]) -> dict[str, Any]:
+    """Adds the lines to a result, to its diff, and to its summary if it has one."""
+    if not lines:
+        return result
+    shown = [f"exposure: {sanitize(line)}" for line in lines]
+    text, diff = "".join(f"{line}\n" for line in shown), result.get("diff") or {}
+    if isinstance(diff, list):
+        diff = [*diff, {"prepared": text}]
+    else:
+        diff = {**diff, "prepared": diff.get("prepared", "") + text}
+    has_lines = isinstance(result.get("summary"), list)
+    summary = {"summary": [*result["summary"], *shown]} if has_lines else {}
+    return {**result, "exposure": lines, "diff": diff, **summary}
 
 
 def sanitize(text: str) -> str:

@@ -53,6 +53,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     )
     field_options.add_options(parser, IngressSettings, "ingress options")
     common.add_dry_run_option(parser)
+    common.add_fail_on_option(parser)
 
 
 def update(options: Options) -> int:

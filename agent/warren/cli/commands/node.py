@@ -121,7 +121,9 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     )
     cluster_lease.add_lease_option(parser)
 
-    common.add_dry_run_option(group.add("promote", "promote nodes to managers", promote, many=True))
+    parser = group.add("promote", "promote nodes to managers", promote, many=True)
+    common.add_dry_run_option(parser)
+    common.add_fail_on_option(parser)
     common.add_dry_run_option(group.add("demote", "demote managers to workers", demote, many=True))
 
     parser = common.add_command(

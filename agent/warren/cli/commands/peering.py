@@ -38,6 +38,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         parser.add_argument(
             "--dry-run", action="store_true", help="check the change without applying it"
         )
+        common.add_fail_on_option(parser)
         return parser
 
     _add_invite_options(add_change("invite", "create an invitation for another cluster", invite))

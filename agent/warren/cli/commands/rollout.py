@@ -106,6 +106,7 @@ def _add_rollout_arguments(parser: argparse.ArgumentParser) -> None:
 
 def _add_action_options(parser: argparse.ArgumentParser) -> None:
     common.add_dry_run_option(parser)
+    common.add_fail_on_option(parser)
     wait_options.add_wait_options(parser)
 
 

@@ -43,6 +43,7 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--dry-run", action="store_true", help="show what would be removed without removing it"
     )
+    common.add_fail_on_option(parser)
     wait_options.add_wait_options(parser)
 
 

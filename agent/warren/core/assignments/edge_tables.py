@@ -5,7 +5,7 @@ routes keep their object identity. A route whose service or port no longer exist
 its API view says why. `core/assignments/assignment.py` calls this.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, fields, replace
 
 from warren.core.certificates import requirements
@@ -67,6 +67,18 @@ def advance(before: EdgeTables, state: ClusterState) -> EdgeTables:
     )
 
 
+def held_by(
+    state: ClusterState, services: Iterable[str], names: Iterable[str]
+) -> Iterator[EdgeRoute]:
+    """Yields the routes of these services and with these names, once removed services are gone."""
+    for name in filter(state.services.get, services):
+        yield from _service_routes(state, state.services[name])
+    for each in _standalone_routes(state, filter(state.routes.get, names)):
+        service = state.services.get(each.service)
+        if each.is_imported or service is None or not service.removing:
+            yield each
+
+
 def _changes(
     before: EdgeTables, state: ClusterState, secrets: set[str]
 ) -> Mapping[str, EdgeRoute | None]:
@@ -92,7 +104,8 @@ def _changes(
                 route.id: _for_older_workers(route) for route in _service_routes(state, now)
             }
     changes |= {f"routes.{name}": None for name in before.objects}
-    return changes | {route.id: _for_older_workers(route) for route in _standalone_routes(state)}
+    standalone = _standalone_routes(state, state.routes)
+    return changes | {route.id: _for_older_workers(route) for route in standalone}
 
 
 def _for_older_workers(edge_route: EdgeRoute) -> EdgeRoute:
@@ -124,9 +137,9 @@ def _service_routes(state: ClusterState, service: Service) -> Iterator[EdgeRoute
             )
 
 
-def _standalone_routes(state: ClusterState) -> Iterator[EdgeRoute]:
-    for name, stored in state.routes.items():
-        spec = stored.spec
+def _standalone_routes(state: ClusterState, names: Iterable[str]) -> Iterator[EdgeRoute]:
+    for name in names:
+        spec = state.routes[name].spec
         service = state.services.get(spec.service)
         port = routes.port(service.spec, spec.port) if service is not None else None
         target = port.target if port is not None else 0

@@ -63,7 +63,7 @@ def check(before: ClusterState, after: ClusterState, names: Collection[str]) -> 
 
 
 def _refusals(before: ClusterState, after: ClusterState, names: Collection[str]) -> Iterator[str]:
-    pairs = {pair for name in names for pair in _pairs(after, name)}
+    pairs = {pair for name in names for pair in call_pairs.of_service(after, name)}
     callers: defaultdict[str, list[str]] = defaultdict(list)
     callees: defaultdict[str, list[str]] = defaultdict(list)
     for pair in sorted(pairs, key=lambda pair: (pair.callee, pair.caller)):
@@ -128,7 +128,7 @@ def _listeners(callee: Service) -> int:
 
 def lines(state: ClusterState, name: str) -> tuple[str, ...]:
     """Returns a line for each pair that the service is part of, the problematic ones first."""
-    pairs = _pairs(state, name)
+    pairs = call_pairs.of_service(state, name)
     found = [
         f"{label:<10}  {pair.caller} -> {pair.callee}{_reason(state, pair)}"
         for transport, label in _LABELS.items()
@@ -190,10 +190,6 @@ def of_rollback(
     if (was.proxy is None) == (spec.proxy is None):
         return (), ()
     return lines(after, name), tuple(status_warnings(after, spec))
-
-
-def _pairs(state: ClusterState, name: str) -> tuple[CallPair, ...]:
-    return (*call_pairs.inbound(state, name), *call_pairs.outbound(state, name))
 
 
 def _reason(state: ClusterState, pair: CallPair) -> str:

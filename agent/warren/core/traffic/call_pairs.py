@@ -48,6 +48,11 @@ def all_pairs(state: ClusterState) -> tuple[CallPair, ...]:
     return tuple(pair for name in sorted(state.services) for pair in inbound(state, name))
 
 
+def of_service(state: ClusterState, name: str) -> tuple[CallPair, ...]:
+    """Returns the pairs that the service is part of."""
+    return (*inbound(state, name), *outbound(state, name))
+
+
 def inbound(state: ClusterState, name: str) -> tuple[CallPair, ...]:
     """Returns the pairs in which the service is the callee, sorted by caller."""
     callee = _spec(state, name)
@@ -62,7 +67,7 @@ def outbound(state: ClusterState, name: str) -> tuple[CallPair, ...]:
     caller = _spec(state, name)
     if caller is None:
         return ()
-    callees = (_spec(state, each) for each in sorted(_callee_names(state).get(name, ())))
+    callees = (_spec(state, each) for each in sorted(callee_names(state).get(name, ())))
     return tuple(_pair(state, caller, callee) for callee in callees if callee is not None)
 
 
@@ -131,7 +136,8 @@ class _Callees:
     by_caller: Mapping[str, frozenset[str]] = field(default_factory=dict)
 
 
-def _callee_names(state: ClusterState) -> Mapping[str, frozenset[str]]:
+def callee_names(state: ClusterState) -> Mapping[str, frozenset[str]]:
+    """Returns the services whose `allow_from` has each name, whether or not that exists."""
     known = state.cache.newest(_Callees)
     if known.services is state.services:
         return known.by_caller

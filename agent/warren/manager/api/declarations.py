@@ -199,6 +199,7 @@ class DeclarationsApi:
             verify=lambda: _verify(intents),
             during_commit=lambda: _during_commit([] if shares_room else intents),
             add_warnings=_DeclarationResult.with_warnings,
+            after=draft.state,
         )
 
     async def _keys(

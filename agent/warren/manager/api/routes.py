@@ -1,5 +1,6 @@
 """Applies and deletes standalone routes, and gets and lists routes of every kind."""
 
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -70,7 +71,7 @@ class RoutesApi(KindApi):
             edit = SpecEdit(before=before, after=after, version=version)
             warnings = (*missing, *known_routes.warnings(seen, after))
             respond = partial(warren_pb2.RouteApplied, warnings=warnings)
-            return apply_intent(edit, command, "route", respond)
+            return replace(apply_intent(edit, command, "route", respond), assumed=seen)
 
         return decide
 

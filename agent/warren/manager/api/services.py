@@ -271,6 +271,7 @@ class ServicesApi:
                 changed, version, edit, state, change, plan, options.caller.mark, warnings
             ),
             during_commit=plan.get,
+            assumed=state,
             summary=f"service {edit.after.name} {'created' if edit.before is None else 'changed'}",
         )
 

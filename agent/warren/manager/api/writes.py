@@ -14,7 +14,8 @@ was applied to. The log returns the first outcome for the call's key, so the res
 
 The command of every decision is refused if some manager is too old for it, and is evaluated by
 admission policies, in dry runs too. A write that needs a webhook gives up its locks, waits for the
-verdict, and is then decided again.
+verdict, and is then decided again. A write with `fail_on` is exclusive, so that it is judged on the
+state that it changes.
 """
 
 import asyncio
@@ -30,6 +31,7 @@ from warren.core.admission import findings, permissions, subjects
 from warren.core.admission.findings import Finding, Warnings
 from warren.core.declarations import claims
 from warren.core.plans import discards
+from warren.core.plans.exposure import diff as exposure_diff
 from warren.core.specs.merging import SpecEdit
 from warren.core.stacks import quotas
 from warren.core.stacks import writes as stack_writes
@@ -37,6 +39,8 @@ from warren.manager import log_entries
 from warren.manager.admission import Admission, WebhooksPending
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
+from warren.manager.time_slices import map_sliced
+from warren.model import exposure
 from warren.model.errors import Conflict, FailedPrecondition, NotFound, WarrenError
 from warren.model.leases import LeaseClaim
 from warren.state import leases, versions
@@ -95,6 +99,10 @@ class WriteIntent(Generic[A]):
     """The work for the response that runs while the command is being replicated."""
     add_warnings: Callable[[A, Warnings], A] = with_warnings
     """Adds the warnings of admission policies, or about discarded data, to the response."""
+    assumed: ClusterState | None = None
+    """The state that the command is meant for, if a dry run assumes objects that do not exist."""
+    after: ClusterState | None = None
+    """The state that the command leaves, if the decision has already computed it."""
 
     @property
     def needed(self) -> bool:
@@ -194,6 +202,7 @@ async def execute_write(
     """
     if options.caller.guard is not None:
         decide = options.caller.guard(decide)
+    exclusive |= options.caller.exposure is not None and options.caller.exposure.refuses
     role = DEPLOYER if options.caller.is_deployer else OPERATOR
     admission = Admission(options.caller.name, role)
     write = _Write(context=context, options=options, decide=decide, admission=admission)
@@ -299,7 +308,23 @@ async def _decide_on(write: _Write[A], state: ClusterState) -> WriteIntent[A]:
             # The log already has the outcome of an earlier attempt, so nothing can deny it.
             write.findings = [each for each in found if earlier is None or not each.denies]
             write.admitted_at = state.index
+    if (check := options.caller.exposure) is not None:
+        check.lines = await _exposure(state, intent, options.caller)
+        if check.lines and check.refuses and earlier is None:
+            raise exposure.refusal(check.lines)
     return intent if earlier is None else replace(intent, prepare=_noop)
+
+
+async def _exposure(
+    state: ClusterState, intent: WriteIntent[A], caller: ApiCaller
+) -> tuple[str, ...]:
+    """Returns what the intent makes reachable or readable, as far as the caller may know."""
+    if intent.command is None:
+        return ()
+    before = intent.assumed or state
+    after = intent.after or apply(before.fork(), intent.command)[0]
+    found = await map_sliced(lambda each: each, exposure_diff.between(before, after))
+    return exposure_diff.lines(found, caller.scope)
 
 
 async def _call_webhooks(write: _Write[A], pending: WebhooksPending) -> None:

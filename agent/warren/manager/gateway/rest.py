@@ -3,6 +3,7 @@
 from collections.abc import AsyncGenerator, Callable, Collection
 from contextlib import aclosing
 from dataclasses import dataclass, field
+from http import HTTPStatus
 from typing import Any, TypeVar
 
 from google.protobuf import message_factory
@@ -26,9 +27,9 @@ from warren.manager.gateway import (
 )
 from warren.manager.gateway.authentication import Authenticator
 from warren.manager.gateway.endpoints import CONTROL, RestEndpoint
-from warren.manager.gateway.error_responses import json_response
+from warren.manager.gateway.error_responses import error_body, json_response
 from warren.manager.rpc.router import Router
-from warren.model import containers
+from warren.model import containers, exposure
 from warren.model.errors import InvalidInput
 from warren.model.records import replace
 from warren.model.service_graph import MAX_WINDOW
@@ -102,9 +103,11 @@ class RestHandlers:
                 items = getattr(response, schema.output_type.fields[0].name)
                 return json_response(await lists.page_of(items, query, serialization.to_plain))
             write = manifests.of_view if is_manifest else serialization.to_plain
-            return json_response(
-                await self._convert(found, lambda: write(response_type.FromString(found)))
-            )
+            plain = await self._convert(found, lambda: write(response_type.FromString(found)))
+            if getattr(message, "fail_on", ()) and message.dry_run and plain["exposure"]:
+                error = error_body(exposure.refusal(plain["exposure"]))
+                return json_response(plain | error, status=HTTPStatus.PRECONDITION_FAILED)
+            return json_response(plain)
         if endpoint.method == "Logs":
             return await self._logs(message, caller, request)
         if endpoint.method == "WatchCustomResources":

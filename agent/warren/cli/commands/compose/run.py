@@ -44,6 +44,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
     more = "how long to wait for each dependency, and for the container to start (default: as up)"
     parser.add_argument("--wait-timeout", type=common.duration, metavar="DURATION", help=more)
     conversion.add_socket_option(parser)
+    common.add_fail_on_option(parser)
     build_options.add_options(parser, with_pull=False)
     more = "whether to look for newer images, instead of pull_policy"
     parser.add_argument(

@@ -62,10 +62,11 @@ const Line = ({subject, text, isContinued, isHeld}) => html`<li class=${isHeld ?
     <${WithDigests} text=${text} /></span></li>`;
 
 // The first step that cannot proceed is repeated, because it may be far down in a long plan.
-function warningsOf({warnings = [], pinned = [], moving_volumes: volumes = []}, lines) {
+function warningsOf({warnings = [], exposure = [], pinned = [], moving_volumes: volumes = []}, lines) {
   const held = lines.filter(line => line.isHeld);
   const others = held.length > 1 ? ` (and ${count(held.length - 1, "more step")})` : "";
   return [
+    ...exposure,
     ...warnings,
     ...pinned.map(({tasks, service, reason}) =>
       `${count(tasks, "task")} of ${service} would stop without a replacement: ${reason}`),
