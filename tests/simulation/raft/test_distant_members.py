@@ -2,7 +2,7 @@
 
 import pytest
 from warren.store.raft.compaction import SnapshotLimits
-from warren.store.raft.messages import SnapshotChunk
+from warren.store.raft.messages import Append, SnapshotChunk
 from warren.store.raft.snapshots import CHUNK_BYTES
 
 from tests.simulation.raft import controls
@@ -32,6 +32,30 @@ def test_a_leader_that_dies_in_the_middle_of_a_message_is_replaced() -> None:
     controls.isolate(world, "n1")
 
     controls.wait_leader(world, other_than="n1", seconds=2.0)
+    world.settle()
+
+
+def test_a_former_leader_with_a_conflicting_log_gets_a_large_entry_once() -> None:
+    world = controls.a_world()
+    controls.isolate(world, "n1")
+    controls.write(world, "n1", "uncommitted")
+    world.run(0.05)
+    world.crash("n1")
+    leader = controls.wait_leader(world)
+    controls.write(world, leader, "large", size=2 * BANDWIDTH)
+    world.run(0.5)
+    controls.lead(world, "n2" if leader == "n3" else "n3")  # It knows nothing about n1's log.
+    move_apart(world)
+    sizes: list[int] = []
+    world.network.on_message = lambda _sender, _receiver, message: sizes.extend(
+        len(entry.data) for entry in (message.entries if isinstance(message, Append) else ())
+    )
+
+    controls.rejoin(world, "n1")
+    world.start("n1")
+    world.run(30.0)
+
+    assert sum(size > BANDWIDTH for size in sizes) == 1
     world.settle()
 
 

@@ -30,6 +30,10 @@ from warren.store.raft.raft_state import (
 
 BATCH_ENTRIES = 1024
 BATCH_BYTES = 1 << 20
+PROBE_BYTES = 4 << 10
+"""The limit on entries that the follower may reject. It would also reject each heartbeat that waits
+behind them on a slow link, and each rejection makes the leader send another probe.
+"""
 WINDOW_ENTRIES = 4096
 WINDOW_BYTES = 4 << 20
 """The limit on data that was sent to a follower and is not acknowledged yet."""
@@ -320,9 +324,9 @@ def _send_entries(
     assert isinstance(role, Leader)
     sent = False
     while _may_send(log, known):
-        entries = log.slice(known.next, count=BATCH_ENTRIES, size_bytes=BATCH_BYTES)
+        entries = _next_entries(log, known)
         effects.append(_append(raft, role, log, known.next - 1, peer, entries))
-        known = replace(known, next=entries[-1].index + 1, waiting=known.probing)
+        known = replace(known, next=known.next + len(entries), waiting=known.probing)
         sent = True
     if not (sent or urgent):
         return known
@@ -331,6 +335,14 @@ def _send_entries(
     if known.sent_commit >= raft.commit:
         return known
     return replace(known, sent_commit=raft.commit)
+
+
+def _next_entries(log: MemoryLog, known: MemberProgress) -> tuple[LogEntry, ...]:
+    """Returns the next batch, or a probe, which is empty if its first entry is too large."""
+    if not known.probing:
+        return log.slice(known.next, count=BATCH_ENTRIES, size_bytes=BATCH_BYTES)
+    entries = log.slice(known.next, count=BATCH_ENTRIES, size_bytes=PROBE_BYTES)
+    return entries if len(entries[0].data) <= PROBE_BYTES else ()
 
 
 def _commit_notify_at(raft: RaftState, known: MemberProgress) -> float:
