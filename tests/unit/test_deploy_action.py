@@ -86,7 +86,8 @@ class Action:
         """Returns the job's exit code, its output, and the latest comment without its marker."""
         (self.directory / self.file).write_text(manifest)
         inputs = {"file": self.file, "owner": owner, "context": contexts.to_text(self.context)}
-        inputs |= {"context-file": "", "wait-timeout": "30s", "token": "token", **self.inputs}
+        inputs |= {"context-file": "", "fail-on": "", "wait-timeout": "30s", "token": "token"}
+        inputs |= self.inputs
         values = {f"${{{{ inputs.{name} }}}}": inputs[name] for name in DEFINITION["inputs"]}
         values["${{ github.event.pull_request.number }}"] = pull_request
         step = DEFINITION["runs"]["steps"][-1]  # The one before it installs the CLI.
@@ -270,3 +271,46 @@ def test_the_documented_workflow_queues_pull_requests_apart_from_deployments() -
     workflow = yaml.safe_load(page.partition("deploy.yml\n")[2].partition("```")[0])
 
     assert workflow["concurrency"] == "${{ github.workflow }}-${{ github.ref }}"
+
+
+PUBLISHED = """service:
+  name: web
+  image: web:1
+  ports: [{target: 80, published: 80}]
+  allow_from: [192.0.2.0/24]
+  mounts: [{type: bind, source: "/srv/``` @all <b>", target: /srv, read_only: true}]
+"""
+EXPOSURE = """Exposure:
+
+    port 80 of web becomes reachable from 192.0.2.0/24
+    web can now read the node's /srv/``` @all <b>
+
+Plan:
+
+    service web: will be created
+"""
+
+
+@pytest.mark.parametrize(
+    ("fail_on", "expected", "title"),
+    [("", 0, "Warren plan for"), ("exposure", 1, "Warren rejected")],
+)
+def test_the_exposure_comes_first_in_the_comment_and_stays_text(
+    action: Action, fail_on: str, expected: int, title: str
+) -> None:
+    action.inputs["fail-on"] = fail_on
+
+    code, _, comment = action.run(PUBLISHED, pull_request="7")
+
+    start = f"**{title} `web.yml` on `demo`**\n\n{EXPOSURE}"
+    assert (code, comment[: len(start)]) == (expected, start)
+    assert [line for line in comment[len(start) :].splitlines() if line[:4] != "    "] == []
+
+
+def test_the_gate_also_stops_a_deployment(action: Action, manager: InMemoryManager) -> None:
+    action.inputs["fail-on"] = "exposure"
+
+    code, printed, _ = action.run(PUBLISHED)
+
+    assert (code, manager.state.services) == (1, {})
+    assert printed.startswith("warren: the change is refused because it adds exposure: port 80 ")
