@@ -41,6 +41,9 @@ context. All playbooks accept it except {without_context}.
 
 `warren_show_values=true` shows the values of variables and similar fields, which diffs and failed
 tasks [otherwise hide](../security/sensitive-values.md#what-plans-hide).
+
+`warren_fail_on=exposure` refuses each task that
+[makes something reachable or readable](../deploy/exposure.md).
 """
 _ENTRY = re.compile(r"  (\w+(?:, \w+)*)  +(\S.*)")
 _DEFAULT = re.compile(r"(.*) \(default: (.*)\)")

@@ -436,6 +436,12 @@ operator:
     - Empty without O(operator_csr), in check mode, and in the run that creates the cluster.
   returned: success
   type: dict
+exposure:
+  description: What the change makes reachable or readable, one line each.
+  returned: if there is any
+  type: list
+  elements: str
+  version_added: 0.4.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

@@ -205,6 +205,12 @@ builds:
   type: list
   elements: dict
   version_added: 0.3.0
+exposure:
+  description: What the change makes reachable or readable, one line each.
+  returned: if there is any
+  type: list
+  elements: str
+  version_added: 0.4.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

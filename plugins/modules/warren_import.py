@@ -142,6 +142,12 @@ plan:
   type: list
   elements: str
   sample: ["billing: from west, 2 links (heard 4 s ago)"]
+exposure:
+  description: What the change makes reachable or readable, one line each.
+  returned: if there is any
+  type: list
+  elements: str
+  version_added: 0.4.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

@@ -234,6 +234,12 @@ membership:
       member.
   returned: success with O(state=joined)
   type: dict
+exposure:
+  description: What the change makes reachable or readable, one line each.
+  returned: if there is any
+  type: list
+  elements: str
+  version_added: 0.4.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

@@ -119,6 +119,12 @@ token:
     - The invitation token. In check mode, it is a placeholder that works only in check mode.
   returned: if an invitation was created
   type: str
+exposure:
+  description: What the change makes reachable or readable, one line each.
+  returned: if there is any
+  type: list
+  elements: str
+  version_added: 0.4.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

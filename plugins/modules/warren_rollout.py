@@ -275,6 +275,12 @@ logs:
   type: list
   elements: dict
   sample: [{name: web.1, node: m2, lines: ["KeyError: DATABASE_URL"]}]
+exposure:
+  description: What the change makes reachable or readable, one line each.
+  returned: if there is any
+  type: list
+  elements: str
+  version_added: 0.4.0
 duration:
   description: Time that the module took, in seconds.
   returned: always

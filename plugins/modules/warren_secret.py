@@ -180,6 +180,12 @@ logs:
   returned: when a rollout fails
   type: list
   elements: dict
+exposure:
+  description: What the change makes reachable or readable, one line each.
+  returned: if there is any
+  type: list
+  elements: str
+  version_added: 0.4.0
 duration:
   description: Time that the module took, in seconds.
   returned: always
