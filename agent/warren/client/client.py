@@ -148,8 +148,8 @@ class Client(
         """
         self.mark = ""
         """The most recent mark that a response carried. See `api/context_fingerprint.py`."""
-        self.exposure = ExposureGate()
-        """What the calls so far have made reachable or readable. Replace it to set `fail_on`."""
+        self.exposure: ExposureGate | None = None
+        """If set, it collects what the calls make reachable or readable, and applies `fail_on`."""
 
     def __enter__(self) -> "Client":
         return self
@@ -452,7 +452,8 @@ class Client(
     def _call(
         self, method: str, request: Any, *, timeout: float | None = None, duration: float = 0.0
     ) -> Any:
-        self.exposure.prepare(request)
+        if self.exposure is not None:
+            self.exposure.prepare(request)
         self._fit(request)
         dry_run = getattr(request, "dry_run", False)
         attempts = Attempts(
@@ -472,7 +473,8 @@ class Client(
             self._record_forwarding(marks.get(status.LEADER_KEY, ""))
             if getattr(response, "changed", False) and not dry_run:
                 self.has_changed = True
-            self.exposure.record(response)
+            if self.exposure is not None:
+                self.exposure.record(response)
             return response
 
         return self._retry(attempts, ask)

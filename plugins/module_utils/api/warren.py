@@ -68,6 +68,7 @@ class WarrenModule(AnsibleModule):
 
     def __init__(self, argument_spec: dict[str, Any], **settings: Any) -> None:
         self._clients: list[Client] = []
+        self._gate: Any = None
         together = [*settings.pop("required_together", ()), ("client_cert", "client_key")]
         super().__init__(
             {**CONNECTION_ARGUMENTS, **argument_spec},
@@ -79,8 +80,7 @@ class WarrenModule(AnsibleModule):
 
     def exit_json(self, **result: Any) -> None:
         """Exits with the exposure diff in the result. In check mode, `fail_on` fails here."""
-        if self._clients and hasattr(self._clients[0], "exposure"):
-            gate = self._clients[0].exposure
+        if (gate := self._gate) is not None:
             result = _with_exposure(result, gate.lines)
             try:
                 gate.check()
@@ -137,11 +137,15 @@ class WarrenModule(AnsibleModule):
             **more,
         )
         fail_on = self.params["fail_on"] or ()
-        if hasattr(client, "exposure"):
-            gate = type(client.exposure)(fail_on, shows_plan=self.check_mode)
-            client.exposure = self._clients[0].exposure if self._clients else gate
-        elif fail_on:
-            raise InvalidInput("requires a newer warren-cluster package", path="fail_on")
+        try:
+            from warren.client.exposure import ExposureGate
+
+            self._gate = self._gate or ExposureGate(fail_on, shows_plan=self.check_mode)
+            client.exposure = self._gate
+        except ImportError:  # An older agent cannot apply the gate.
+            if fail_on:
+                message = "requires a newer warren-cluster package"
+                raise InvalidInput(message, path="fail_on") from None
         self._clients.append(client)
         return client
 

@@ -77,6 +77,22 @@ def test_a_command_shows_its_exposure_and_the_gate_refuses_it(
     assert warren(*words).code == 0
 
 
+@pytest.mark.parametrize("words", [("service", "rm", "staff"), ("stack", "rm", "staff")])
+def test_a_removal_that_leaves_a_path_to_another_service_is_refused(
+    warren: Run, manager: InMemoryManager, tmp_path: Path, words: tuple[str, ...]
+) -> None:
+    staff = {**WEB, "routes": [{**SITE, "path": "/staff", "allow": [OFFICE]}]}
+    file = write(tmp_path, services={"staff": staff})
+    assert warren("apply", "-f", file, "--owner", "staff").code == 0
+
+    plan, real = warren(*words, "--dry-run", "-o", "json"), warren(*words, *GATE)
+
+    line = "a.example/staff of web becomes reachable from any address"
+    assert json.loads(plan.out)[0]["exposure"] == [line]
+    assert (real.code, real.err) == (1, f"{REFUSED}{line}\n")
+    assert not manager.state.services["staff"].removing
+
+
 def test_a_change_that_opens_nothing_passes_the_gate(warren: Run, manager: InMemoryManager) -> None:
     words = ("service", "update", "db", "--image", "a:2", *GATE)
 

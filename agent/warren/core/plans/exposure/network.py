@@ -28,7 +28,7 @@ class Exposure(NamedTuple):
 
     text: str
     objects: tuple[str, ...] = ()
-    """The names or route IDs of the objects that the text reveals. None means the cluster."""
+    """The names or route IDs that the text reveals. Empty for nodes and settings."""
 
 
 def between(
@@ -78,7 +78,7 @@ def wider(old: Collection[str], new: Collection[str]) -> str:
 @lru_cache(maxsize=4096)
 def _addresses(network: str) -> _Span:
     """Returns a network's addresses as numbers. Those of IPv6 follow those of IPv4."""
-    parsed = ip_network(network)
+    parsed = ip_network(network, strict=False)
     first = int(parsed.network_address) + (2**32 if parsed.version == 6 else 0)
     return first, first + parsed.num_addresses
 
@@ -232,9 +232,10 @@ def _of_exports(old: ServiceSpec | None, new: ServiceSpec, peers: set[str]) -> I
 
 
 def _of_import(before: ClusterState, after: ClusterState, name: str) -> Iterator[str]:
-    old, new = before.imports.get(name), after.imports.get(name)
-    for peer in new.spec.from_ if new is not None else ():
-        assert new is not None
-        remote = new.spec.remote_name
+    if name not in after.imports:
+        return
+    old, new = before.imports.get(name), after.imports[name].spec
+    remote = new.remote_name
+    for peer in new.from_:
         if old is None or peer not in old.spec.from_ or old.spec.remote_name != remote:
             yield f"calls to {name} can now reach {remote} in the peered cluster {peer}"
