@@ -17,7 +17,7 @@ from contextlib import ExitStack
 from warren.model.errors import WarrenError
 
 from tests.harness.cluster import use_test_contexts
-from tests.harness.fleet import fleets, wan
+from tests.harness.fleet import wan
 from tests.hosts.support import three_sites as sites
 from tests.hosts.support.three_sites import CLUSTER
 
@@ -40,8 +40,7 @@ def main() -> None:
     use_test_contexts()
     with CLUSTER.installed():
         sites.prioritize()
-        link = wan.Link(round_trip_ms=options.round_trip, loss_percent=options.loss)
-        wan.create(fleets.existing(CLUSTER.name), link)
+        CLUSTER.set_link(wan.Link(round_trip_ms=options.round_trip, loss_percent=options.loss))
         for pair, pings in sites.pings(PINGS).items():
             show(f"Round trip, {pair}", str(pings))
         if options.minutes:

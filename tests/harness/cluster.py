@@ -253,9 +253,12 @@ class Cluster:
             kind = ["--release", release, *(["--vm"] if is_vm else [])]
             self.fleet("up", "--names", names, *options, *kind, "--no-boot")
         if self.link and not wan.exists(fleets.existing(self.fleet_name)):
-            wan.create(fleets.existing(self.fleet_name), self.link)
+            self.set_link(self.link)
         if not create_only:
             self.fleet("up", "--names", ",".join(hosts))
+
+    def set_link(self, link: wan.Link) -> None:
+        self.fleet("link", f"--round-trip={link.round_trip_ms}", f"--loss={link.loss_percent}")
 
     @contextmanager
     def booted_as_container(self, host: str) -> Iterator[None]:

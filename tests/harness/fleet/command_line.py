@@ -28,6 +28,7 @@ from tests.harness.fleet import (
     profiles,
     registry,
     ssh,
+    wan,
 )
 from tests.harness.fleet.errors import FleetError
 from tests.harness.fleet.fleets import Fleet, Host
@@ -148,6 +149,14 @@ def write_inventory(options: argparse.Namespace) -> int:
     chosen = inventory.groups(fleet, _split(options.managers), _split(options.workers))
     out = Path(options.out or f"inventory/{fleet.name}")
     print(inventory.write(fleet, chosen, out))
+    return 0
+
+
+def set_link(options: argparse.Namespace) -> int:
+    with locks.held(fleets.check_name(options.name)):
+        fleet = fleets.existing(options.name)
+        network.create(fleet)
+        wan.create(fleet, wan.Link(round_trip_ms=options.round_trip, loss_percent=options.loss))
     return 0
 
 
@@ -278,6 +287,9 @@ def _add_fleet_verbs(verbs: Verbs) -> None:
     verb.add_argument("--out", help="directory for hosts.yml (default inventory/NAME)")
     verb.add_argument("--managers", help="m1,m2,m3 (default: the first three hosts)")
     verb.add_argument("--workers", help="m1,w1 (default: all hosts)")
+    verb = _verb(verbs, "link", set_link, "delay packets between hosts, from their next start")
+    verb.add_argument("--round-trip", type=float, required=True, help="in milliseconds")
+    verb.add_argument("--loss", type=float, default=0, help="percent in each direction")
     _verb(verbs, "clean-cache", clean_cache, "remove the base images and the snapshots")
 
 
