@@ -22,7 +22,11 @@ def test_an_import_is_kept(call: Call, manager: InMemoryManager) -> None:
     assert [each["changed"] for each in played.results[:5]] == [True, True, False, False, True]
     assert planned["diff"] == created["diff"]
     assert created["diff"]["after"] == "name: billing\nfrom: [west]\n"
-    assert created["diff"]["prepared"] == "billing: peering west not found\n"
+    assert created["diff"]["prepared"] == (
+        "billing: peering west not found\n"
+        "exposure: billing becomes reachable from all services\n"
+        "exposure: calls to billing can now reach billing in the peered cluster west\n"
+    )
     assert info["imports"] == [again["imported"]] == [created["imported"]]
     assert removed["diff"]["before"] == "name: billing\n"
     assert applied["summary"][1] == "import web: changed, peering west not found"

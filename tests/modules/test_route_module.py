@@ -65,6 +65,7 @@ def test_services_and_their_routes_are_applied_together(
         "service api",
         "route www",
         "route old",
+        "exposure",
     ]
     assert "tls: 'off'" in planned["diff"][0]["after"]
     assert applied["summary"][2:] == [

@@ -81,7 +81,7 @@ class WarrenModule(AnsibleModule):
     def exit_json(self, **result: Any) -> None:
         """Exits with the exposure diff in the result. In check mode, `fail_on` fails here."""
         if (gate := self._gate) is not None:
-            result = _with_exposure(result, gate.lines)
+            result = _with_exposure(result, gate.lines, is_plan=self.check_mode)
             try:
                 gate.check()
             except WarrenError as error:
@@ -168,17 +168,18 @@ class WarrenModule(AnsibleModule):
             raise InvalidInput(str(error), path=option) from None
 
 
-def _with_exposure(result: dict[str, Any], lines: list[str]) -> dict[str, Any]:
-    """Adds the lines to a result, to its diff, and to its summary if it has one."""
+def _with_exposure(result: dict[str, Any], lines: list[str], *, is_plan: bool) -> dict[str, Any]:
+    """Adds the lines to a result, to its diff, and to the summary of a plan."""
     if not lines:
         return result
     shown = [f"exposure: {sanitize(line)}" for line in lines]
     text, diff = "".join(f"{line}\n" for line in shown), result.get("diff") or {}
     if isinstance(diff, list):
-        diff = [*diff, {"prepared": text}]
+        headers = dict.fromkeys(("before_header", "after_header"), "exposure")
+        diff = [*diff, {**headers, "before": "", "after": "", "prepared": text}]
     else:
         diff = {**diff, "prepared": diff.get("prepared", "") + text}
-    has_lines = isinstance(result.get("summary"), list)
+    has_lines = is_plan and isinstance(result.get("summary"), list)
     summary = {"summary": [*result["summary"], *shown]} if has_lines else {}
     return {**result, "exposure": lines, "diff": diff, **summary}
 

@@ -32,6 +32,7 @@ def test_an_import_is_created_listed_changed_and_removed(
         "import billing: will be changed",
         "  service  pay",
         "  billing: peering west not found",
+        "exposure: calls to billing can now reach pay in the peered cluster west",
     ]
     assert changed.out == f"billing: changed, {vip}, served by nobody\n"
     assert [re.split("  +", line) for line in listed.out.splitlines()] == [
