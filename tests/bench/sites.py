@@ -84,7 +84,9 @@ def stay_calm(minutes: float, running: Sequence[str]) -> None:
 def count_lines(running: Sequence[str]) -> dict[str, int]:
     command = "journalctl -u warren-manager -o cat"
     logs = "\n".join(CLUSTER.ssh(site, command) for site in running)
-    return {name: logs.count(text) for name, text in COUNTED_LINES.items()}
+    # A manager sums up repeated lines later, so such a line may be about an earlier power cut.
+    lines = [line for line in logs.splitlines() if not line.endswith(" more)")]
+    return {name: sum(text in line for line in lines) for name, text in COUNTED_LINES.items()}
 
 
 def fail_over() -> float:
