@@ -17,11 +17,10 @@ from typing import Any
 from warren.api import convert
 from warren.core.base.decisions import Decision
 from warren.core.cluster.failure_detector import Findings
-from warren.core.reconcile import Inputs, Reconciliation
+from warren.core.reconcile import GROUP_SIZE, Inputs, Reconciliation
 from warren.core.rollouts import starts
 from warren.core.views import events
 from warren.manager import log_entries
-from warren.manager.leader.reconciler import GROUP_SIZE
 from warren.model.nodes import NodeState, NodeStatus
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Placement, Port, ServiceMode

@@ -167,6 +167,7 @@ METHODS: tuple[Method, ...] = (
     Method("Control", "TestNotification", USERS, changes=True, repeatable=False),
     Method("Control", "ListCertificates", READERS),
     Method("Control", "OrderCertificates", DEPLOYERS, changes=True),
+    Method("Control", "PlanOutage", READERS),
     Method("Control", "Rebalance", USERS, changes=True),
     Method("Control", "Logs", READERS),
     *(

@@ -1055,6 +1055,25 @@ SEVERITY_WARNING: Severity.ValueType  # 2
 SEVERITY_INFO: Severity.ValueType  # 3
 Global___Severity: _TypeAlias = Severity  # noqa: Y015
 
+class _Impact:
+    ValueType = _typing.NewType("ValueType", _builtins.int)
+    V: _TypeAlias = ValueType  # noqa: Y015
+
+class _ImpactEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_Impact.ValueType], _builtins.type):
+    DESCRIPTOR: _descriptor.EnumDescriptor
+    IMPACT_UNSPECIFIED: _Impact.ValueType  # 0
+    IMPACT_DOWN: _Impact.ValueType  # 1
+    IMPACT_DEGRADED: _Impact.ValueType  # 2
+    IMPACT_INTERRUPTED: _Impact.ValueType  # 3
+
+class Impact(_Impact, metaclass=_ImpactEnumTypeWrapper): ...
+
+IMPACT_UNSPECIFIED: Impact.ValueType  # 0
+IMPACT_DOWN: Impact.ValueType  # 1
+IMPACT_DEGRADED: Impact.ValueType  # 2
+IMPACT_INTERRUPTED: Impact.ValueType  # 3
+Global___Impact: _TypeAlias = Impact  # noqa: Y015
+
 class _CaPhase:
     ValueType = _typing.NewType("ValueType", _builtins.int)
     V: _TypeAlias = ValueType  # noqa: Y015
@@ -7428,6 +7447,7 @@ class ClusterSpec(_message.Message):
     IDENTITY_PROVIDERS_FIELD_NUMBER: _builtins.int
     STATE_BACKUP_FIELD_NUMBER: _builtins.int
     STACKS_FIELD_NUMBER: _builtins.int
+    SURVIVE_LOSS_OF_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     mesh_network: _builtins.str
     task_network: _builtins.str
@@ -7445,6 +7465,7 @@ class ClusterSpec(_message.Message):
     link_network: _builtins.str
     border_port: _builtins.int
     protect_nodes: _builtins.bool
+    survive_loss_of: _builtins.str
     @_builtins.property
     def heartbeat_interval(self) -> _duration_pb2.Duration: ...
     @_builtins.property
@@ -7504,16 +7525,162 @@ class ClusterSpec(_message.Message):
         identity_providers: _abc.Iterable[Global___IdentityProvider] | None = ...,
         state_backup: Global___BackupSchedule | None = ...,
         stacks: _abc.Mapping[_builtins.str, Global___StackSettings] | None = ...,
+        survive_loss_of: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "drain_timeout", b"drain_timeout", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "ingress", b"ingress", "node_down_after", b"node_down_after", "notifications", b"notifications", "state_backup", b"state_backup"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "identity_providers", b"identity_providers", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "notifications", b"notifications", "protect_nodes", b"protect_nodes", "raft_port", b"raft_port", "stacks", b"stacks", "state_backup", b"state_backup", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup", "acme", b"acme", "api_port", b"api_port", "border_port", b"border_port", "default_access", b"default_access", "dns_domain", b"dns_domain", "dns_forwarders", b"dns_forwarders", "drain_timeout", b"drain_timeout", "extra_task_networks", b"extra_task_networks", "gateway_port", b"gateway_port", "heartbeat_interval", b"heartbeat_interval", "identity_lifetime", b"identity_lifetime", "identity_providers", b"identity_providers", "ingress", b"ingress", "join_port", b"join_port", "link_network", b"link_network", "mesh_mtu", b"mesh_mtu", "mesh_network", b"mesh_network", "mesh_port", b"mesh_port", "name", b"name", "node_down_after", b"node_down_after", "notifications", b"notifications", "protect_nodes", b"protect_nodes", "raft_port", b"raft_port", "stacks", b"stacks", "state_backup", b"state_backup", "survive_loss_of", b"survive_loss_of", "task_history", b"task_history", "task_network", b"task_network", "task_subnet_prefix", b"task_subnet_prefix", "trusted_proxies", b"trusted_proxies", "vip_network", b"vip_network"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__state_backup: _TypeAlias = _typing.Literal["state_backup"]  # noqa: Y015
     _WhichOneofArgType__state_backup: _TypeAlias = _typing.Literal["_state_backup", b"_state_backup"]  # noqa: Y015
     def WhichOneof(self, oneof_group: _WhichOneofArgType__state_backup) -> _WhichOneofReturnType__state_backup | None: ...
 
 Global___ClusterSpec: _TypeAlias = ClusterSpec  # noqa: Y015
+
+@_typing.final
+class PlanOutageRequest(_message.Message):
+    """Give at most one of `nodes`, `label` and `each`. The default is the cluster's `survive_loss_of`,
+    or any one node.
+    """
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODES_FIELD_NUMBER: _builtins.int
+    LABEL_FIELD_NUMBER: _builtins.int
+    EACH_FIELD_NUMBER: _builtins.int
+    FAIL_ON_FIELD_NUMBER: _builtins.int
+    IGNORE_FIELD_NUMBER: _builtins.int
+    label: _builtins.str
+    """The label of the nodes that are lost together, as KEY=VALUE."""
+    each: _builtins.str
+    """`node` for an outage of each node, or the key of a label for one of each of its values."""
+    fail_on: Global___Impact.ValueType
+    """The least impact that the cluster does not survive. The default is `down`."""
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """The nodes that are lost together."""
+
+    @_builtins.property
+    def ignore(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """The names of objects whose effects are listed, but do not count."""
+
+    def __init__(
+        self,
+        *,
+        nodes: _abc.Iterable[_builtins.str] | None = ...,
+        label: _builtins.str = ...,
+        each: _builtins.str = ...,
+        fail_on: Global___Impact.ValueType = ...,
+        ignore: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["each", b"each", "fail_on", b"fail_on", "ignore", b"ignore", "label", b"label", "nodes", b"nodes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PlanOutageRequest: _TypeAlias = PlanOutageRequest  # noqa: Y015
+
+@_typing.final
+class OutageEffect(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    IMPACT_FIELD_NUMBER: _builtins.int
+    KIND_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    REMEDY_FIELD_NUMBER: _builtins.int
+    BACKED_UP_AT_FIELD_NUMBER: _builtins.int
+    impact: Global___Impact.ValueType
+    kind: _builtins.str
+    name: _builtins.str
+    message: _builtins.str
+    remedy: _builtins.str
+    @_builtins.property
+    def backed_up_at(self) -> _timestamp_pb2.Timestamp: ...
+    def __init__(
+        self,
+        *,
+        impact: Global___Impact.ValueType = ...,
+        kind: _builtins.str = ...,
+        name: _builtins.str = ...,
+        message: _builtins.str = ...,
+        remedy: _builtins.str = ...,
+        backed_up_at: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_backed_up_at", b"_backed_up_at", "backed_up_at", b"backed_up_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_backed_up_at", b"_backed_up_at", "backed_up_at", b"backed_up_at", "impact", b"impact", "kind", b"kind", "message", b"message", "name", b"name", "remedy", b"remedy"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__backed_up_at: _TypeAlias = _typing.Literal["backed_up_at"]  # noqa: Y015
+    _WhichOneofArgType__backed_up_at: _TypeAlias = _typing.Literal["_backed_up_at", b"_backed_up_at"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__backed_up_at) -> _WhichOneofReturnType__backed_up_at | None: ...
+
+Global___OutageEffect: _TypeAlias = OutageEffect  # noqa: Y015
+
+@_typing.final
+class Outage(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    SURVIVES_FIELD_NUMBER: _builtins.int
+    REPLACED_TASKS_FIELD_NUMBER: _builtins.int
+    INTACT_FIELD_NUMBER: _builtins.int
+    EFFECTS_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    survives: _builtins.bool
+    replaced_tasks: _builtins.int
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def intact(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def effects(self) -> _containers.RepeatedCompositeFieldContainer[Global___OutageEffect]: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        nodes: _abc.Iterable[_builtins.str] | None = ...,
+        survives: _builtins.bool = ...,
+        replaced_tasks: _builtins.int = ...,
+        intact: _abc.Iterable[_builtins.str] | None = ...,
+        effects: _abc.Iterable[Global___OutageEffect] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["effects", b"effects", "intact", b"intact", "name", b"name", "nodes", b"nodes", "replaced_tasks", b"replaced_tasks", "survives", b"survives"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Outage: _TypeAlias = Outage  # noqa: Y015
+
+@_typing.final
+class OutagePlan(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    OUTAGES_FIELD_NUMBER: _builtins.int
+    FAILURE_FIELD_NUMBER: _builtins.int
+    WARNINGS_FIELD_NUMBER: _builtins.int
+    failure: _builtins.str
+    @_builtins.property
+    def outages(self) -> _containers.RepeatedCompositeFieldContainer[Global___Outage]: ...
+    @_builtins.property
+    def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        outages: _abc.Iterable[Global___Outage] | None = ...,
+        failure: _builtins.str = ...,
+        warnings: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["failure", b"failure", "outages", b"outages", "warnings", b"warnings"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___OutagePlan: _TypeAlias = OutagePlan  # noqa: Y015
 
 @_typing.final
 class StackSettings(_message.Message):

@@ -669,6 +669,11 @@ class ControlStub:
                 request_serializer=warren_dot_api_dot_warren__pb2.ListLeasesRequest.SerializeToString,
                 response_deserializer=warren_dot_api_dot_warren__pb2.ListLeasesResponse.FromString,
                 _registered_method=True)
+        self.PlanOutage = channel.unary_unary(
+                '/warren.v1.Control/PlanOutage',
+                request_serializer=warren_dot_api_dot_warren__pb2.PlanOutageRequest.SerializeToString,
+                response_deserializer=warren_dot_api_dot_warren__pb2.OutagePlan.FromString,
+                _registered_method=True)
         self.ListProblems = channel.unary_unary(
                 '/warren.v1.Control/ListProblems',
                 request_serializer=warren_dot_api_dot_warren__pb2.ListProblemsRequest.SerializeToString,
@@ -1541,6 +1546,12 @@ class ControlServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def PlanOutage(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ListProblems(self, request, context):
         """Missing associated documentation comment in .proto file."""
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -2296,6 +2307,11 @@ def add_ControlServicer_to_server(servicer, server):
                     servicer.ListLeases,
                     request_deserializer=warren_dot_api_dot_warren__pb2.ListLeasesRequest.FromString,
                     response_serializer=warren_dot_api_dot_warren__pb2.ListLeasesResponse.SerializeToString,
+            ),
+            'PlanOutage': grpc.unary_unary_rpc_method_handler(
+                    servicer.PlanOutage,
+                    request_deserializer=warren_dot_api_dot_warren__pb2.PlanOutageRequest.FromString,
+                    response_serializer=warren_dot_api_dot_warren__pb2.OutagePlan.SerializeToString,
             ),
             'ListProblems': grpc.unary_unary_rpc_method_handler(
                     servicer.ListProblems,
@@ -5817,6 +5833,33 @@ class Control:
             '/warren.v1.Control/ListLeases',
             warren_dot_api_dot_warren__pb2.ListLeasesRequest.SerializeToString,
             warren_dot_api_dot_warren__pb2.ListLeasesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PlanOutage(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/warren.v1.Control/PlanOutage',
+            warren_dot_api_dot_warren__pb2.PlanOutageRequest.SerializeToString,
+            warren_dot_api_dot_warren__pb2.OutagePlan.FromString,
             options,
             channel_credentials,
             insecure,

@@ -178,6 +178,7 @@ class ControlStub:
     RenewLease: _grpc.UnaryUnaryMultiCallable[_warren_pb2.RenewLeaseRequest, _warren_pb2.LeaseView]
     ReleaseLease: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ReleaseLeaseRequest, _warren_pb2.ReleaseLeaseResponse]
     ListLeases: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListLeasesRequest, _warren_pb2.ListLeasesResponse]
+    PlanOutage: _grpc.UnaryUnaryMultiCallable[_warren_pb2.PlanOutageRequest, _warren_pb2.OutagePlan]
     ListProblems: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListProblemsRequest, _warren_pb2.ListProblemsResponse]
     TestNotification: _grpc.UnaryUnaryMultiCallable[_warren_pb2.TestNotificationRequest, _warren_pb2.TestNotificationResponse]
     ListCertificates: _grpc.UnaryUnaryMultiCallable[_warren_pb2.ListCertificatesRequest, _warren_pb2.ListCertificatesResponse]
@@ -357,6 +358,7 @@ class ControlAsyncStub(ControlStub):
     RenewLease: _aio.UnaryUnaryMultiCallable[_warren_pb2.RenewLeaseRequest, _warren_pb2.LeaseView]  # type: ignore[assignment]
     ReleaseLease: _aio.UnaryUnaryMultiCallable[_warren_pb2.ReleaseLeaseRequest, _warren_pb2.ReleaseLeaseResponse]  # type: ignore[assignment]
     ListLeases: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListLeasesRequest, _warren_pb2.ListLeasesResponse]  # type: ignore[assignment]
+    PlanOutage: _aio.UnaryUnaryMultiCallable[_warren_pb2.PlanOutageRequest, _warren_pb2.OutagePlan]  # type: ignore[assignment]
     ListProblems: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListProblemsRequest, _warren_pb2.ListProblemsResponse]  # type: ignore[assignment]
     TestNotification: _aio.UnaryUnaryMultiCallable[_warren_pb2.TestNotificationRequest, _warren_pb2.TestNotificationResponse]  # type: ignore[assignment]
     ListCertificates: _aio.UnaryUnaryMultiCallable[_warren_pb2.ListCertificatesRequest, _warren_pb2.ListCertificatesResponse]  # type: ignore[assignment]
@@ -1295,6 +1297,13 @@ class ControlServicer(metaclass=_abc_1.ABCMeta):
         request: _warren_pb2.ListLeasesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_warren_pb2.ListLeasesResponse, _abc.Awaitable[_warren_pb2.ListLeasesResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def PlanOutage(
+        self,
+        request: _warren_pb2.PlanOutageRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_warren_pb2.OutagePlan, _abc.Awaitable[_warren_pb2.OutagePlan]]: ...
 
     @_abc_1.abstractmethod
     def ListProblems(

@@ -32,6 +32,7 @@ from warren.client.calls.lease_calls import LeaseCalls
 from warren.client.calls.node_calls import NodeCalls
 from warren.client.calls.node_check_calls import NodeCheckCalls
 from warren.client.calls.notification_calls import NotificationCalls
+from warren.client.calls.outage_calls import OutageCalls
 from warren.client.calls.peering_calls import PeeringCalls
 from warren.client.calls.pushed_image_calls import PushedImageCalls
 from warren.client.calls.ranking_calls import RankingCalls
@@ -119,6 +120,7 @@ class Client(
     NodeCalls,
     LeaseCalls,
     NotificationCalls,
+    OutageCalls,
     StoreCalls,
     UsageCalls,
     DeclarationCalls,

@@ -16,7 +16,7 @@ LENGTH_MIN = 8
 _SHOWN = """
 component reserved_ports disposable_paths image_volumes keep_image_volumes
 per_slot placeholders slot_order stateful attached one_off peers
-open_networks protect_nodes protection
+open_networks protect_nodes protection survive_loss_of
 added backed_up_at backup backup_runs backup_target backups before copy_of daily hourly keep last
 live monthly percent restore_test restored_at schedule series slot_backup snapshot state_backup
 state_backups tested_at weekly yearly

@@ -3,6 +3,7 @@
 `reconcile.py` runs the leader's controllers. The packages, from the top down:
 
 - `notifications`: which changes of the problems are sent, and their text
+- `outage_plans`: what happens if nodes are lost
 - `problems`: everything that needs an operator's attention
 - `views`: the views and events that the API returns
 - `plans`: dry runs, and the checks of changes that need the whole state

@@ -9,6 +9,7 @@ A caller that reuses a `Reconciliation` pays only for the services that a change
 ends once it has enough commands for a log entry. The others stay queued for the next decision.
 """
 
+import copy
 import sys
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -37,6 +38,8 @@ from warren.state.versions import COMMANDS_VERSION
 
 __all__ = ["Decision", "Inputs", "Reconciliation", "reconcile"]
 
+GROUP_SIZE = 200
+"""The number of slots that the leader decides together. The others wait for the next decision."""
 _GROUPS_MAX = 20
 """The number of groups after which a decision that has commands ends, so that they do not wait."""
 _NOTHING = Decision()
@@ -112,6 +115,12 @@ class Reconciliation:
             yield from loads.catch_up(state)
             self._has_loads = True
         return (yield from _Pass(self._queue, state, inputs, self._limit).run())
+
+    def fork(self) -> "Reconciliation":
+        """Returns an independent copy, for a hypothetical state that follows the last one."""
+        result = copy.copy(self)
+        result._queue = self._queue.fork()
+        return result
 
     @property
     def active_services(self) -> tuple[str, ...]:

@@ -82,6 +82,13 @@ class WorkQueue:
         self._wake_at: dict[str, datetime] = {}
         self._awaits: dict[str, frozenset[int]] = {}
 
+    def fork(self) -> "WorkQueue":
+        """Returns an independent copy."""
+        result = WorkQueue()
+        for name, value in vars(self).items():
+            setattr(result, name, value.copy() if isinstance(value, dict) else value)
+        return result
+
     @property
     def active(self) -> tuple[str, ...]:
         """Returns the sorted names of the services that are queued or not steady."""

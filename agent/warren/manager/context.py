@@ -66,6 +66,8 @@ class ManagerContext:
     """
     claiming_write: asyncio.Lock = field(default_factory=asyncio.Lock)
     """Held while a write that takes a port or another claim is decided and committed."""
+    outage_plan: asyncio.Lock = field(default_factory=asyncio.Lock)
+    """Held while outages are planned, because each plan takes its share of the event loop."""
     write_coalescer: WriteCoalescer = field(default_factory=WriteCoalescer)
     keyring: Keyring = field(default_factory=Keyring)
     """Holds the unlock key for autolock, once a user has supplied it."""

@@ -42,6 +42,7 @@ from warren.manager.api.mesh import MeshApi
 from warren.manager.api.node_checks import NodeChecksApi
 from warren.manager.api.nodes import NodesApi
 from warren.manager.api.notifications import FindProblems, NotificationsApi, find_nothing
+from warren.manager.api.outage_plans import OutagePlansApi
 from warren.manager.api.peerings import PeeringsApi
 from warren.manager.api.pushed_images import PushedImagesApi
 from warren.manager.api.rankings import RankingsApi
@@ -145,6 +146,7 @@ def api_handlers(
         ImageTagsApi(context, inspector),
         NodeChecksApi(context, sessions),
         NotificationsApi(context, find_problems),
+        OutagePlansApi(context),
         JobsApi(context),
         LeasesApi(context),
         MembersApi(context),

@@ -12,6 +12,7 @@ from warren.model.certificates import AcmeSettings
 from warren.model.constraints import (
     DNS_LABEL,
     DNS_NAME,
+    ONE_LINE,
     STACK,
     DurationRange,
     NameServer,
@@ -114,14 +115,17 @@ class ClusterSpec:
     """The stacks that credentials can be limited to, with their grants and quotas."""
     identity_providers: tuple[IdentityProvider, ...] = ()
     """The OpenID Connect providers with which people and pipelines sign in."""
+    survive_loss_of: Annotated[str, ONE_LINE] = ""
+    """`node`, or the key of a node label such as `zone`, if the cluster should survive the loss of
+    any one of these. A dry run then warns about a change that makes such an outage worse.
+    """
 
     @property
     def for_nodes(self) -> "ClusterSpec":
         """The settings without those that only the managers' API reads."""
-        if not (self.stacks or self.identity_providers):
+        if not (self.stacks or self.identity_providers or self.survive_loss_of):
             return self
-        has_any = self.stacks or self.identity_providers
-        return replace(self, stacks={}, identity_providers=()) if has_any else self
+        return replace(self, stacks={}, identity_providers=(), survive_loss_of="")
 
     @property
     def effective_link_network(self) -> str:

@@ -286,6 +286,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     **{(Cluster, name): 7 for name in ("former_peers", "restored_at", "backups")},
     (ClusterSpec, "state_backup"): 7,
     (ClusterSpec, "identity_providers"): 7,
+    (ClusterSpec, "survive_loss_of"): 7,
     (Access, "login"): 7,
     (Access, "issued_with"): 7,
     (ServiceSpec, "slot_backup"): 7,

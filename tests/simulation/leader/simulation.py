@@ -1,4 +1,4 @@
-"""Runs a scenario: its steps, the end of the faults, a person who promotes, and its dry runs."""
+"""Runs a scenario: its steps, the end of the faults, a person who promotes, and its plans."""
 
 from collections.abc import Callable, Iterator
 from datetime import timedelta
@@ -16,6 +16,7 @@ from tests.simulation.leader.actions import Actions
 from tests.simulation.leader.cluster import Cluster
 from tests.simulation.leader.dry_runs import DryRun
 from tests.simulation.leader.loops import LeaderLoops
+from tests.simulation.leader.outage_plans import OutagePrediction
 from tests.simulation.leader.promises import PromiseObserver
 from tests.simulation.leader.runs import RunObserver
 from tests.simulation.leader.scenarios import Scenario, Step
@@ -50,6 +51,7 @@ class Simulation:
         cluster.is_punctual = True
         for step in cluster.scenario.dry_runs:
             self._dry_run(step)
+        self._lose_nodes()
 
     def _end_faults(self) -> None:
         """Also ends the schedules and renews the ranking, so that the cluster can become idle."""
@@ -60,14 +62,18 @@ class Simulation:
             if service.spec.job is not None and service.spec.job.schedule:
                 self._actions.perform({"do": "apply", "service": {"name": name, "job": {}}})
 
-    def _settle(self) -> None:
-        """Runs until the cluster is idle, and checks what remains."""
+    def _run_until_idle(self) -> None:
         cluster, began = self.cluster, self.cluster.now
         while not self._is_idle():
             if cluster.now - began > IDLE_WITHIN:
                 cluster.fail("becomes_idle", f"the leader still acts after {IDLE_WITHIN}")
                 return
             cluster.run_for(timedelta(seconds=5))
+
+    def _settle(self) -> None:
+        """Runs until the cluster is idle, and checks what remains."""
+        self._run_until_idle()
+        cluster = self.cluster
         state = cluster.state
         for violations in (
             liveness.nothing_waits_for_itself(state),
@@ -140,3 +146,15 @@ class Simulation:
         self._act_as_a_person(("promote",))
         cluster.observers.remove(dry_run)
         cluster.check(dry_run.dry_run_tells_the_truth())
+
+    def _lose_nodes(self) -> None:
+        cluster = self.cluster
+        prediction = OutagePrediction(cluster)
+        cluster.say(f"outage of {prediction.nodes}")
+        for node in prediction.nodes:
+            self._actions.crash(node, seconds=2 * IDLE_WITHIN.total_seconds())
+        cluster.observers.append(prediction)
+        while not cluster.state.ready_node_ids().isdisjoint(prediction.nodes):
+            cluster.run_for(timedelta(seconds=5))
+        self._run_until_idle()
+        cluster.check(prediction.outage_plan_tells_the_truth())

@@ -63,6 +63,7 @@ COMMANDS = (
     ("token", "token", "manage REST API tokens"),
     ("ui", "ui", "open the dashboard in a browser"),
     ("problems", "problems", "list everything that needs attention"),
+    ("plan", "plan", "predict the effects of failures"),
     ("notification", "notification", "manage notifications about problems"),
     ("events", "events", "show cluster events"),
     ("audit", "audit", "show the audit trail"),

@@ -1,4 +1,4 @@
-"""`warren cluster update`: changes the cluster's networks, identity lifetime and ingress."""
+"""`warren cluster update`: changes the cluster's networks, ingress and other settings."""
 
 import argparse
 from typing import TYPE_CHECKING, Any
@@ -19,7 +19,7 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
         commands,
         shared,
         "update",
-        "update the cluster's networks, identity lifetime or ingress settings",
+        "update the cluster's networks, ingress and other settings",
         update,
     )
     parser.add_argument(
@@ -51,6 +51,11 @@ def register(commands: Subparsers, shared: argparse.ArgumentParser) -> None:
         metavar="PORT",
         help="UDP port for links on border nodes; 0 for the default of 51821",
     )
+    parser.add_argument(
+        "--survive-loss-of",
+        metavar="KEY",
+        help="'node' or a label's key: dry runs warn if such an outage gets worse; '' for none",
+    )
     field_options.add_options(parser, IngressSettings, "ingress options")
     common.add_dry_run_option(parser)
     common.add_fail_on_option(parser)
@@ -70,7 +75,7 @@ def update(options: Options) -> int:
             settings["extra_task_networks"] = drop_empty(options.extra_task_networks)
         if options.identity_lifetime is not None:
             settings["identity_lifetime"] = options.identity_lifetime or "0s"
-        for name in ("link_network", "border_port"):
+        for name in ("link_network", "border_port", "survive_loss_of"):
             if getattr(options, name) is not None:
                 settings[name] = getattr(options, name)
         return apply(options, client, settings, cluster.version)

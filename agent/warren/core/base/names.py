@@ -24,8 +24,8 @@ def count(number: int, noun: str) -> str:
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
-def format_list(items: Sequence[str]) -> str:
+def format_list(items: Sequence[str], conjunction: str = "and") -> str:
     """Formats a list, such as `4`, `4 and 5` or `3, 4 and 5`."""
     if len(items) < 2:
         return "".join(items)
-    return f"{', '.join(items[:-1])} and {items[-1]}"
+    return f"{', '.join(items[:-1])} {conjunction} {items[-1]}"

@@ -14,6 +14,7 @@ from datetime import datetime, timedelta
 from warren.model.conditions import ConditionState, Subsystem, subsystems_in
 from warren.model.features import Feature
 from warren.model.nodes import Availability, Node, NodeRole, NodeState
+from warren.model.outage_plans import domain_of
 from warren.model.pushed_images import COPIES, ImageSource, PushedImage
 from warren.state import images
 from warren.state.cluster import ClusterState
@@ -83,13 +84,30 @@ def next_step(
         if node_id in reports.connected and node_id not in reports.failed:
             # The node may have been dropped for a passing error, and have the only copy.
             return Release(node_id) if image.removing or has_source else Copy(node_id)
-    has_enough = len(lasting_holders(state, image, now)) >= COPIES
+    lasting = lasting_holders(state, image, now)
+    shared = _shared_domain(state, lasting)
+    has_enough = len(lasting) >= COPIES and not shared
     if has_enough or not has_source or len(reports.failed) >= _FAILURES_MAX:
         return None
-    for node in candidates(state, image.digest, excluded=(*recorded, *reports.failed)):
-        if node.id in reports.connected:
+    found_nodes = candidates(state, image.digest, excluded=(*recorded, *reports.failed))
+    for node in sorted(found_nodes, key=lambda each: each.id in shared):
+        if node.id in reports.connected and (len(lasting) < COPIES or node.id not in shared):
             return Copy(node.id)
     return None
+
+
+def _shared_domain(state: ClusterState, nodes: Collection[Node]) -> Container[str]:
+    """Returns the IDs of the nodes of the one outage in `survive_loss_of` that takes all of these.
+
+    The result is empty if there is no such outage, or no node outside it could hold a copy.
+    """
+    kind = state.cluster.spec.survive_loss_of if state.cluster is not None else ""
+    domains = {domain_of(node, kind) for node in nodes} if kind else set()
+    if len(domains) != 1:
+        return ()
+    inside = {node.id for node in state.nodes.values() if domain_of(node, kind) in domains}
+    others = (node for node in state.nodes.values() if node.id not in inside)
+    return inside if any(map(can_hold, others)) else ()
 
 
 def lasting_holders(state: ClusterState, image: PushedImage, now: datetime) -> tuple[Node, ...]:

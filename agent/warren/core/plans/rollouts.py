@@ -46,6 +46,11 @@ def plan_rollout(state: ClusterState, name: str, now: datetime) -> RolloutPlan:
     return simulate(state, name, now)[0]
 
 
+def is_truncated(plan: RolloutPlan) -> bool:
+    """Returns whether the rollout goes on after the plan's last step."""
+    return any(step.title == _TRUNCATED for step in plan.steps[-1:])
+
+
 def simulate(state: ClusterState, name: str, now: datetime) -> tuple[RolloutPlan, ClusterState]:
     """Returns the result of `plan_rollout`, and the state in which the plan ends."""
     service = state.services[name]

@@ -66,6 +66,7 @@ MUTABLE_FIELDS = (
     "identity_providers",
     "state_backup",
     "stacks",
+    "survive_loss_of",
 )
 """The fields of `ClusterSpec` that can change, including everything nested in them. The others are
 part of every node's files and network, so they are fixed when the cluster is created.

@@ -35,7 +35,7 @@ from warren.core.plans.exposure import diff as exposure_diff
 from warren.core.specs.merging import SpecEdit
 from warren.core.stacks import quotas
 from warren.core.stacks import writes as stack_writes
-from warren.manager import log_entries
+from warren.manager import log_entries, outage_planning
 from warren.manager.admission import Admission, WebhooksPending
 from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
@@ -181,6 +181,8 @@ class _Write(Generic[A]):
     """The denials and warnings for the latest decision."""
     discarded: Warnings = field(default_factory=dict)
     """The warnings about the data that the latest decision discards."""
+    state: ClusterState = field(init=False)
+    """The state of the latest decision."""
 
     def respond(self, intent: WriteIntent[A], changed: bool, version: int) -> A:
         response, warnings = intent.respond(changed, version), findings.warnings_of(self.findings)
@@ -240,7 +242,8 @@ async def _attempt_write(write: _Write[A], *, may_claim: bool = False) -> A:
             lease = options.lease if intent.needed else None
             if lease is not None and (error := leases.claim_error(context.store.state, lease)):
                 raise FailedPrecondition(error)
-            return write.respond(intent, intent.needed, intent.version)
+            response = write.respond(intent, intent.needed, intent.version)
+            return await _with_margin(write, intent, response)
         if not may_claim and claims.takes_any(context.store.state, intent.command):
             return await _claiming_write(write)
         try:
@@ -257,6 +260,15 @@ async def _attempt_write(write: _Write[A], *, may_claim: bool = False) -> A:
             if is_final or write.attempt == ATTEMPTS:
                 raise
             write.attempt += 1
+
+
+async def _with_margin(write: _Write[A], intent: WriteIntent[A], response: A) -> A:
+    """Adds the warnings about the outages that a dry run's change would make worse."""
+    if intent.command is None:
+        return response
+    context, scope = write.context, write.options.caller.scope
+    found = await outage_planning.margin_warnings(context, write.state, intent.command, scope)
+    return intent.add_warnings(response, found) if found else response
 
 
 async def state_for(context: ManagerContext, options: WriteOptions) -> ClusterState:
@@ -288,7 +300,7 @@ async def _decide_on(write: _Write[A], state: ClusterState) -> WriteIntent[A]:
     """Decides the request, and evaluates the admission policies for its command."""
     context, options = write.context, write.options
     earlier = _earlier_state(context, options, write.attempt)
-    state = earlier or state
+    state = write.state = earlier or state
     write.admitted_at, write.findings, write.discarded = 0, (), {}
     intent = await _intent(write.decide(state, options))
     if (command := intent.command) is not None:

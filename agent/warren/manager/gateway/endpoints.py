@@ -171,6 +171,7 @@ ENDPOINTS: tuple[RestEndpoint, ...] = (
     _get("/traffic", "MeasureTraffic"),
     _get("/mesh", "MeasureMesh"),
     _post("/mesh/rotate-keys", "RotateKeys"),
+    _get("/outage-plan", "PlanOutage"),
     _post("/rebalance", "Rebalance"),
     _get("/certificates", "ListCertificates"),
     _post("/certificates/order", "OrderCertificates"),

@@ -20,6 +20,7 @@ from warren.model.custom_resources import (
 from warren.model.events import Event
 from warren.model.identity_ca import IdentityCaView, IdentityView
 from warren.model.leases import LeaseView
+from warren.model.outage_plans import OutagePlan
 from warren.model.provenance import Provenance
 from warren.model.rollouts import Rollout
 from warren.model.service_graph import ServiceGraph
@@ -51,6 +52,7 @@ from warren.reports import (
     identity_reports,
     mesh_reports,
     node_reports,
+    outage_reports,
     rollout_reports,
     route_reports,
     run_reports,
@@ -108,6 +110,7 @@ _REPORT_BY_TYPE: Mapping[type, Report] = {
     MeshView: mesh_reports.mesh,
     NodeImages: node_reports.node_images,
     NodeView: _node,
+    OutagePlan: outage_reports.report,
     Rebalanced: node_reports.rebalanced,
     Rollout: rollout_reports.rollout_record,
     RolloutPlan: rollout_reports.rollout_plan,

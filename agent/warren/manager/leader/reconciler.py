@@ -14,7 +14,7 @@ from dataclasses import fields
 from datetime import datetime, timedelta
 
 from warren.core.base.decisions import Decision
-from warren.core.reconcile import Inputs, Reconciliation
+from warren.core.reconcile import GROUP_SIZE, Inputs, Reconciliation
 from warren.core.traffic import drain
 from warren.manager import log_entries
 from warren.manager.context import ManagerContext
@@ -30,8 +30,6 @@ from warren.store.watch import wait_any_newer
 
 logger = logging.getLogger(__name__)
 
-GROUP_SIZE = 200
-"""The number of slots that are decided together. The others wait for the next decision."""
 BACKOFF = Backoff(longest=timedelta(seconds=10))
 
 

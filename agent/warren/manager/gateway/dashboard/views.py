@@ -64,6 +64,7 @@ GROUPS: dict[str, tuple[View, ...]] = {
     "Cluster": (
         View("/nodes", "nodes.js", "Nodes", "Nodes"),
         View("/nodes/{name}", "node.js", "Node"),
+        View("/outage-plan", "outages.js", "Outages", "Outage plan", "PlanOutage"),
         View("/cluster", "cluster.js", "Cluster", "Control plane", "GetStore"),
         View("/events", "events.js", "EventsView", "Events"),
     ),

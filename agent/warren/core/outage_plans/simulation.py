@@ -1,0 +1,148 @@
+"""Runs the leader's controllers on a copy of the state, until they have nothing left to do.
+
+The real `Reconciliation` makes every decision. This module only stands in for the workers: a task
+that is placed becomes ready, a job's task succeeds, and a stopped task ends. A task that has failed
+stays as it is, and so does one whose pushed image no live node can provide. No time passes.
+"""
+
+import sys
+from collections.abc import Collection, Generator, Iterable, Iterator
+from dataclasses import dataclass
+from datetime import datetime
+from itertools import count
+
+from warren.core.cluster import nodes
+from warren.core.cluster.failure_detector import Findings
+from warren.core.images import copies
+from warren.core.placement import eligibility, loads, scheduler
+from warren.core.plans import dependencies, rollouts
+from warren.core.reconcile import GROUP_SIZE, Inputs, Reconciliation
+from warren.model.nodes import NodeState, NodeStatus
+from warren.model.pushed_images import PushedImage
+from warren.model.records import replace
+from warren.model.rollouts import RolloutState
+from warren.model.tasks import Health, Task, TaskState
+from warren.state import images, maps
+from warren.state.apply import apply
+from warren.state.cluster import ClusterState
+from warren.state.commands import Batch
+
+_ROUNDS_MAX = 10_000
+"""A bound on the decisions of one simulation, far above what the largest outage needs."""
+_PROCEEDING = (RolloutState.RUNNING, RolloutState.ROLLING_BACK)
+
+
+def proceeding_rollouts(state: ClusterState) -> list[str]:
+    """Returns the services whose rollouts go on without a person."""
+    rolling = state.rolling().items()
+    return sorted(name for name, each in rolling if each.rollouts[-1].state in _PROCEEDING)
+
+
+def finish_rollouts(state: ClusterState, now: datetime) -> ClusterState:
+    """Returns the state in which the plans of these rollouts end. They need time to pass."""
+    for name in proceeding_rollouts(state):
+        state = dependencies.assume_met(state, name)
+        while state.services[name].live_rollout is not None:
+            plan, state = rollouts.simulate(state, name, now)
+            if not rollouts.is_truncated(plan):
+                break
+    return state
+
+
+def missing_image(state: ClusterState, task: Task) -> PushedImage | None:
+    """Returns a pushed image of the task that is neither on a live holder nor on its node."""
+    for digest in images.digests_in(task.template):
+        image = state.images.get(digest)
+        if image is not None and not copies.live_holders(state, image):
+            running = (each for each in state.tasks_on(task.node_id) if each.ready)
+            if not any(digest in images.digests_in(each.template) for each in running):
+                return image
+    return None
+
+
+@dataclass(frozen=True, slots=True)
+class SettledCluster:
+    """A cluster in which nothing is left to do, and from which any number of outages can start."""
+
+    state: ClusterState
+    now: datetime
+    reconciliation: Reconciliation
+    ids: Iterator[int]
+
+    @staticmethod
+    def of(state: ClusterState, now: datetime) -> Generator[None, None, "SettledCluster"]:
+        """Finishes what is in progress, except for restarts, which change no capacity.
+
+        Silent nodes count as lost, because nothing says that they will return.
+        """
+        queued = (task for task in state.tasks.values() if task.restart_queued)
+        state = _with_tasks(state, (replace(task, restart_queued=False) for task in queued))
+        ready = (state.nodes[each].status.since for each in state.ready_node_ids())
+        now = max(now, min(ready, default=now) + max(scheduler.STARTUP_TIMEOUTS.values()))
+        start = SettledCluster(state, now, Reconciliation(GROUP_SIZE), count(1))
+        settled = yield from start._run(eligibility.silent_nodes(state), list(state.tasks))
+        return replace(start, state=settled)
+
+    def after_loss(self, lost: Collection[str]) -> Generator[None, None, ClusterState]:
+        """Returns the state once the leader has done what it can about the nodes with these IDs."""
+        branch = replace(self, state=self.state.fork(), reconciliation=self.reconciliation.fork())
+        return (yield from branch._run(lost, ()))
+
+    def without_leader(self, lost: Collection[str]) -> ClusterState:
+        """Returns the state as it would be if only the loss itself were recorded."""
+        decision = nodes.decide(self.state, self.now, self._findings(self.state, lost))
+        return apply(self.state.fork(), Batch(commands=decision.commands))[0]
+
+    def _run(
+        self, lost: Collection[str], unsettled: Iterable[str]
+    ) -> Generator[None, None, ClusterState]:
+        state, waiting = self.state, set(unsettled)
+        applied = dict.fromkeys(state.nodes, sys.maxsize)
+        for _ in range(_ROUNDS_MAX):
+            inputs = Inputs(
+                now=self.now,
+                new_id=lambda: f"o{next(self.ids):07}",
+                contacts=self._findings(state, lost),
+                applied=applied,
+            )
+            decision = yield from self.reconciliation.steps(state, inputs)
+            before = state
+            if decision.commands:
+                state = apply(state, Batch(commands=decision.commands))[0]
+                waiting.update(maps.changed_keys(before.tasks, state.tasks))
+            elif (state := self._report(state, waiting)) is before:
+                return state
+            yield
+        raise AssertionError("the controllers keep changing the simulated cluster")
+
+    def _findings(self, state: ClusterState, lost: Collection[str]) -> Findings:
+        down = NodeStatus(state=NodeState.DOWN, since=self.now)
+        new = (each for each in lost if state.nodes[each].status.state is not NodeState.DOWN)
+        return Findings(statuses=dict.fromkeys(new, down), down=tuple(lost))
+
+    def _report(self, state: ClusterState, waiting: set[str]) -> ClusterState:
+        """Ends the stopping tasks, or else starts the new ones, and takes them out of `waiting`."""
+        placed = [t for t in map(state.tasks.get, waiting) if t is not None and loads.is_placed(t)]
+        if stopping := [task for task in placed if not task.wanted]:
+            return _with_tasks(state, (self._in(task, TaskState.STOPPED) for task in stopping))
+        waiting.clear()
+        starting = (t for t in placed if t.run or not (t.ready or t.status.failures))
+        return _with_tasks(
+            state,
+            (
+                self._in(task, TaskState.COMPLETE if task.run else TaskState.RUNNING)
+                for task in starting
+                if missing_image(state, task) is None
+            ),
+        )
+
+    def _in(self, task: Task, state: TaskState) -> Task:
+        status = replace(task.status, state=state, since=self.now, health=Health.NONE)
+        return replace(task, status=status)
+
+
+def _with_tasks(state: ClusterState, tasks: Iterable[Task]) -> ClusterState:
+    changed = {task.id: replace(task, version=state.index + 1) for task in tasks}
+    if not changed:
+        return state
+    return replace(state, index=state.index + 1, tasks=maps.updated(state.tasks, changed))
