@@ -37,6 +37,7 @@ action_groups:
     - warren_node
     - warren_node_check
     - warren_node_info
+    - warren_outage_plan
     - warren_peering
     - warren_peering_info
     - warren_problems_info

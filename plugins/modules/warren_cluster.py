@@ -120,6 +120,13 @@ options:
       - The default is V(true) for a new cluster. It is V(false) in clusters of earlier releases.
     type: bool
     version_added: 0.4.0
+  survive_loss_of:
+    description:
+      - V(node), or the key of a node label such as V(zone), if the cluster should survive the loss
+        of any one of these. Check mode then warns about a change that makes such an outage worse.
+      - An empty string turns this off. See M(warren.core.warren_outage_plan).
+    type: str
+    version_added: 0.4.0
   state_backup:
     description:
       - The schedule for off-site backups of the state, or V({}) for none. Its keys are C(schedule),
@@ -496,6 +503,7 @@ SETTINGS = (
     "link_network",
     "border_port",
     "protect_nodes",
+    "survive_loss_of",
     "state_backup",
     "default_access",
     "acme",
@@ -539,6 +547,7 @@ def main() -> None:
             "link_network": {"type": "str"},
             "border_port": {"type": "int"},
             "protect_nodes": {"type": "bool"},
+            "survive_loss_of": {"type": "str"},
             "state_backup": {"type": "dict"},
             "take_over": {"type": "bool", "default": False},
             "default_access": {"type": "str", "choices": ["open", "closed"]},

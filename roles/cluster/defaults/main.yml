@@ -36,6 +36,9 @@ warren_cluster_default_access: open
 # Whether to keep tasks from link-local services and from the nodes' private ports. If unset, a new cluster
 # does, and an existing one is left unchanged.
 # warren_cluster_protect_nodes: true
+# `node`, or the key of a node label, if the cluster should survive the loss of any one of these. If unset, the cluster
+# is left unchanged. See docs/operate/outage-plans.md.
+# warren_cluster_survive_loss_of: zone
 # The target and schedule for off-site backups of the cluster's state. See docs/operate/scheduled-backups.md.
 warren_state_backup: {}
 # The notification channels and the heartbeat, and the URLs for their secrets, by name. Keep the URLs in Ansible

@@ -120,6 +120,11 @@ argument_specs:
           Whether to keep tasks from link-local services and from the nodes' private ports. If unset, a new cluster
           does, and an existing one is left unchanged.
         type: raw
+      warren_cluster_survive_loss_of:
+        description: >-
+          V(node), or the key of a node label, if the cluster should survive the loss of any one of these. Check mode
+          then warns about a change that makes such an outage worse. If unset, the cluster is left unchanged.
+        type: raw
       warren_state_backup:
         description: >-
           The target and schedule for off-site backups of the cluster's state. See

@@ -37,7 +37,7 @@ class OutagePrediction(Observer):
         self._began = cluster.now
         self._before = self._availability()
         self._interrupted: set[str] = set()
-        self._is_disturbed = False
+        self._is_disturbed = bool(simulation.proceeding_rollouts(cluster.state))
         """True if something happened that a plan does not predict, such as a failing task."""
         for worker in cluster.workers.values():  # A plan does not count on images that are unused.
             templates = (each.task.template for each in worker.processes.values())
