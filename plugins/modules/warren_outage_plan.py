@@ -87,6 +87,7 @@ outages:
           name: pg-1
           message: stranded on w1; its last backup is 3h old
           remedy: after the outage, run warren volume restore pg-1 --node NODE
+          ready_tasks: null
           backed_up_at: "2026-06-01T09:00:00+00:00"
 duration:
   description: Time that the module took, in seconds.

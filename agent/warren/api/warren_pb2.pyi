@@ -7591,11 +7591,13 @@ class OutageEffect(_message.Message):
     MESSAGE_FIELD_NUMBER: _builtins.int
     REMEDY_FIELD_NUMBER: _builtins.int
     BACKED_UP_AT_FIELD_NUMBER: _builtins.int
+    READY_TASKS_FIELD_NUMBER: _builtins.int
     impact: Global___Impact.ValueType
     kind: _builtins.str
     name: _builtins.str
     message: _builtins.str
     remedy: _builtins.str
+    ready_tasks: _builtins.int
     @_builtins.property
     def backed_up_at(self) -> _timestamp_pb2.Timestamp: ...
     def __init__(
@@ -7607,14 +7609,20 @@ class OutageEffect(_message.Message):
         message: _builtins.str = ...,
         remedy: _builtins.str = ...,
         backed_up_at: _timestamp_pb2.Timestamp | None = ...,
+        ready_tasks: _builtins.int | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_backed_up_at", b"_backed_up_at", "backed_up_at", b"backed_up_at"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_backed_up_at", b"_backed_up_at", "_ready_tasks", b"_ready_tasks", "backed_up_at", b"backed_up_at", "ready_tasks", b"ready_tasks"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_backed_up_at", b"_backed_up_at", "backed_up_at", b"backed_up_at", "impact", b"impact", "kind", b"kind", "message", b"message", "name", b"name", "remedy", b"remedy"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_backed_up_at", b"_backed_up_at", "_ready_tasks", b"_ready_tasks", "backed_up_at", b"backed_up_at", "impact", b"impact", "kind", b"kind", "message", b"message", "name", b"name", "ready_tasks", b"ready_tasks", "remedy", b"remedy"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__backed_up_at: _TypeAlias = _typing.Literal["backed_up_at"]  # noqa: Y015
     _WhichOneofArgType__backed_up_at: _TypeAlias = _typing.Literal["_backed_up_at", b"_backed_up_at"]  # noqa: Y015
+    _WhichOneofReturnType__ready_tasks: _TypeAlias = _typing.Literal["ready_tasks"]  # noqa: Y015
+    _WhichOneofArgType__ready_tasks: _TypeAlias = _typing.Literal["_ready_tasks", b"_ready_tasks"]  # noqa: Y015
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__backed_up_at) -> _WhichOneofReturnType__backed_up_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__ready_tasks) -> _WhichOneofReturnType__ready_tasks | None: ...
 
 Global___OutageEffect: _TypeAlias = OutageEffect  # noqa: Y015
 

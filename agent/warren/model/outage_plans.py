@@ -39,6 +39,8 @@ class OutageEffect:
     name: str = ""
     message: str
     remedy: str
+    ready_tasks: int | None = None
+    """The number of ready tasks that a service is left with, if it is down or degraded."""
     backed_up_at: datetime | None = None
     """The time of a stranded volume's last backup."""
 

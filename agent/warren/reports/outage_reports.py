@@ -34,5 +34,6 @@ def _effect(effect: OutageEffect) -> dict[str, Any]:
         "name": effect.name,
         "message": effect.message,
         "remedy": effect.remedy,
+        "ready_tasks": effect.ready_tasks,
         "backed_up_at": units.format_time(effect.backed_up_at) if effect.backed_up_at else None,
     }

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from tests.harness.cluster import Cluster
-from tests.harness.commands import run
+from tests.harness.commands import CommandFailed, run
 from tests.harness.waiting import wait_for, wait_until
 from tests.hosts.support import floating_addresses as floating
 
@@ -73,23 +73,24 @@ def running(*hosts: str) -> Counter[str]:
 
 def planned(zone: str) -> dict:
     """Returns the plan for a zone, once the cluster is whole."""
-    wait_for(lambda: running(*CLUSTER.hosts), Counter(REPLICAS), seconds=180)
+    wait_for(lambda: running(*CLUSTER.hosts), Counter(REPLICAS).__eq__)
     wait_until(lambda: floating.status(ADDRESS) == 200, seconds=60)
     command = ("plan", "outage", "--label", f"zone={zone}", "--fail-on", "never")
 
-    def whole() -> dict | None:
-        plan = CLUSTER.warren_json(*command)
-        (outage,) = plan["outages"]
-        return outage if not plan["warnings"] and "pushed images" in outage["intact"] else None
-
-    return wait_until(whole, seconds=120)
+    plan = wait_for(
+        lambda: CLUSTER.warren_json(*command),
+        lambda plan: not plan["warnings"] and "pushed images" in plan["outages"][0]["intact"],
+    )
+    return plan["outages"][0]
 
 
 def tasks_in(outage: dict) -> Counter[str]:
-    lasting = (
-        e for e in outage["effects"] if e["kind"] == "service" and e["impact"] != "interrupted"
-    )
-    return +Counter(REPLICAS | {each["name"]: int(each["message"].split()[0]) for each in lasting})
+    lasting = (each for each in outage["effects"] if each["ready_tasks"] is not None)
+    return +Counter(REPLICAS | {each["name"]: each["ready_tasks"] for each in lasting})
+
+
+def ready_nodes() -> set[str]:
+    return {each["name"] for each in CLUSTER.warren_json("node", "ls") if each["state"] == "ready"}
 
 
 def cut_power(zone: str) -> None:
@@ -108,7 +109,7 @@ def test_a_dry_run_warns_and_the_module_fails(cluster: Cluster) -> None:
     assert "survive_loss_of" not in shown
     assert "without zone=a, service pushed is down" in " ".join(checked.split())
     cluster.run_module("warren_outage_plan", label="zone=a", ignore=["db", "pinned"])
-    with pytest.raises(AssertionError, match="without zone=b, quorum is down"):
+    with pytest.raises(CommandFailed, match="without zone=b, quorum is down"):
         cluster.run_module("warren_outage_plan", **accepted)
 
 
@@ -118,7 +119,8 @@ def test_the_loss_of_a_zone_has_the_planned_effects(cluster: Cluster) -> None:
     cut_power("a")
 
     assert tasks_in(outage) == {"wide": 2, "pushed": 2, "web": 4}
-    wait_for(lambda: running(*ZONES["b"]), tasks_in(outage), seconds=180)
+    wait_until(lambda: not {"m1", "w1"} & ready_nodes(), seconds=180)
+    wait_for(lambda: running(*ZONES["b"]), tasks_in(outage).__eq__)
     assert outage["intact"] == ["quorum", "ingress", "floating addresses", "pushed images"]
     wait_until(lambda: floating.status(ADDRESS) == 200, seconds=60)
     assert floating.holders(cluster, ADDRESS, *ZONES["b"]) == ["m2"]
@@ -138,7 +140,7 @@ def test_the_loss_of_the_quorum_has_the_planned_effects(cluster: Cluster) -> Non
     cut_power("b")
 
     assert outage["intact"] == ["ingress", "floating addresses", "pushed images"]
-    wait_for(lambda: floating.holders(cluster, ADDRESS, *ZONES["a"]), ["m1"], seconds=60)
+    wait_until(lambda: floating.holders(cluster, ADDRESS, *ZONES["a"]) == ["m1"], seconds=60)
     assert "quorum" in cluster.warren("service", "scale", "web=5", succeeds=False)
     assert running(*ZONES["a"]) == tasks_in(outage)
     assert "web" not in tasks_in(outage)  # Its tasks have all moved to zone b.

@@ -8,6 +8,7 @@ tasks that they ran. Observers see each change, and check the invariants.
 import heapq
 import itertools
 import random
+import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
@@ -123,7 +124,8 @@ class Cluster:
         self._node_numbers = itertools.count(1)
         self._recoveries: dict[int, Callable[[], object]] = {}
         self._assignments = assignment.build(self.state)
-        self._reconciliation = Reconciliation(limit=2) if scenario.is_limited else Reconciliation()
+        self.group_size = 2 if scenario.is_limited else sys.maxsize
+        self._reconciliation = Reconciliation(self.group_size)
         self._detector = FailureDetector()
         self._away: dict[str, tuple[int, datetime]] = {}
         """The nodes whose agents are restarting: which leader knows, and until when it waits."""

@@ -1,16 +1,18 @@
 """Compares an outage plan, as users read it, with the processes that run after that outage."""
 
-import re
 from collections.abc import Iterator
 from dataclasses import replace
+from unittest import mock
 
 from warren.core.base import decisions
 from warren.core.outage_plans import domains, simulation
 from warren.core.outage_plans.effects import ControlPlane
-from warren.core.outage_plans.planner import OutagePlanner
+from warren.core.outage_plans.planner import DEPENDS_ON_ORDER, OutagePlanner
 from warren.model import containers
 from warren.model.nodes import NodeRole
 from warren.model.outage_plans import Impact
+from warren.model.rollouts import RolloutState
+from warren.model.services import Service
 from warren.model.tasks import Health, TaskState
 from warren.state import maps
 from warren.testing.builders import a_node
@@ -32,12 +34,13 @@ class OutagePrediction(Observer):
         self.nodes = [node.id for node in choices[name]]
         state = replace(state, nodes={**state.nodes, _MANAGER.id: _MANAGER}).fork()
         state = simulation.finish_rollouts(state, cluster.now)
-        planner = decisions.complete(OutagePlanner.of(state, ControlPlane(), cluster.now))
+        with mock.patch.object(simulation, "GROUP_SIZE", cluster.group_size):
+            planner = decisions.complete(OutagePlanner.of(state, ControlPlane(), cluster.now))
         self._outage = decisions.complete(planner.predict(name, choices[name]))
         self._began = cluster.now
         self._before = self._availability()
         self._interrupted: set[str] = set()
-        self._is_disturbed = bool(simulation.proceeding_rollouts(cluster.state))
+        self._is_disturbed = False
         """True if something happened that a plan does not predict, such as a failing task."""
         for worker in cluster.workers.values():  # A plan does not count on images that are unused.
             templates = (each.task.template for each in worker.processes.values())
@@ -46,10 +49,17 @@ class OutagePrediction(Observer):
     def on_change(self, change: Change) -> None:
         for _, was, service in maps.changes(change.before.services, change.after.services):
             self._is_disturbed |= bool(was and service and service.last_scaling != was.last_scaling)
+            self._is_disturbed |= bool(was and service and self._has_resumed(was, service))
         for _, _, task in maps.changes(change.before.tasks, change.after.tasks):
             is_new = task is not None and task.created_at > self._began
             self._is_disturbed |= is_new and not task.template.image.startswith("good")
         self._interrupted |= {n for n, (ready, _) in self._availability().items() if not ready}
+
+    def _has_resumed(self, was: Service, service: Service) -> bool:
+        """Returns whether a rollout, which the plan assumes to stay blocked, has taken a step."""
+        before, after = was.live_rollout, service.rollout
+        is_running = before is not None and before.state is RolloutState.RUNNING
+        return is_running and (before.state, before.batch) != (after.state, after.batch)
 
     def _availability(self) -> dict[str, tuple[int, int]]:
         """Returns how many slots of each service really run a healthy process, and how many not."""
@@ -72,11 +82,8 @@ class OutagePrediction(Observer):
         if self._is_disturbed:
             return
         cluster, effects = self._cluster, self._outage.effects
-        planned = {
-            each.name: (each.impact, int((re.match(r"\d+", each.message) or [0])[0]))
-            for each in effects
-            if each.kind == "service"
-        }
+        services = [each for each in effects if each.kind == "service"]
+        planned = {each.name: (each.impact, each.ready_tasks or 0) for each in services}
         real = {}
         for name, (ready, missing) in self._availability().items():
             ready_before, missing_before = self._before.get(name, (0, 0))
@@ -84,6 +91,10 @@ class OutagePrediction(Observer):
                 real[name] = Impact.DEGRADED if ready else Impact.DOWN, ready
             elif ready_before and name in self._interrupted:
                 real[name] = Impact.INTERRUPTED, 0
+        for each in (each for each in services if each.message.endswith(DEPENDS_ON_ORDER)):
+            impact, ready = real.get(each.name, (Impact.INTERRUPTED, 0))
+            if impact is Impact.INTERRUPTED or ready >= planned[each.name][1]:
+                real[each.name] = planned[each.name]  # The plan has the worst case.
         stranded = {
             n for n, v in cluster.state.volumes.items() if v.is_local and v.node_id in self.nodes
         }

@@ -283,7 +283,7 @@ def one_on_each_node(state: ClusterState) -> Iterator[str]:
     that cannot be placed waits for its node.
     """
     for name, service in state.services.items():
-        if not service.spec.is_global or service.removing:
+        if not service.spec.is_global or not service.has_slots:
             continue
         needs = filters.static_filters(template_of(service.spec))
         usage = filters.node_infos(state, ())

@@ -32,6 +32,8 @@ def test_the_invariants_hold_and_the_seeds_reach_every_outcome() -> None:
         *(f"{strategy} {end}" for strategy in ("rolling", "blue_green", "canary") for end in ends),
         *("runs succeeded", "runs failed", "runs cancelled", "runs of rollouts", "moves done"),
         *("back_up", "autoscaler steps", "leaders lost at a step", "dry runs compared"),
+        *(f"outages with service {each}" for each in ("down", "degraded", "interrupted")),
+        *(f"outages with {each} degraded" for each in ("volume", "image")),
     }
     assert expected <= set(counts)
 

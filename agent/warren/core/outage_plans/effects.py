@@ -221,14 +221,14 @@ class EffectFinder:
             message = "has no ready task until its replacement has started"
             remedy = "run two or more replicas, and spread them with placement.spread"
             return effect(impact=Impact.INTERRUPTED, message=message, remedy=remedy)
-        why, remedy = "no leader can replace the others", "keep the quorum"
+        why, remedy = "no leader can replace its tasks", "keep the quorum"
         if has_leader:
             why, remedy = _cause(after, service)
         message = f"{now.ready} of {now.desired or before.desired} ready: {why}"
         if not now.ready and (dependents := self._dependents.get(name)):
             message += f"; it is a dependency of {listed(dependents)}"
         impact = Impact.DEGRADED if now.ready else Impact.DOWN
-        return effect(impact=impact, message=message, remedy=remedy)
+        return effect(impact=impact, message=message, remedy=remedy, ready_tasks=now.ready)
 
     def _job(self, after: ClusterState, job: Service, lost: Collection[str]) -> OutageEffect | None:
         name = job.spec.name

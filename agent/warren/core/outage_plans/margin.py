@@ -7,6 +7,7 @@ from warren.core.admission.findings import Warnings
 from warren.core.base import names
 from warren.core.outage_plans import domains, planner
 from warren.core.outage_plans.planner import WorstEffects
+from warren.core.plans import dependencies
 from warren.core.specs import assumptions
 from warren.core.stacks.scopes import StackScope
 from warren.model.provenance import ObjectKey, ObjectKind
@@ -44,9 +45,11 @@ class Change:
         is_same = all(getattr(state, each) is getattr(after, each) for each in parts)
         if not _domain(after) or (is_same and _domain(state) == _domain(after)):
             return None
-        removed = maps.changed_keys(state.services, after.services)
+        changed = list(maps.changed_keys(state.services, after.services))
+        for name in filter(after.rolling().__contains__, changed):
+            after = dependencies.assume_met(after, name)
         keys = [_by_name(after, key) for key in targets]
-        keys += (ObjectKey(kind=ObjectKind.SERVICE, name=name) for name in removed if not targets)
+        keys += (ObjectKey(kind=ObjectKind.SERVICE, name=name) for name in changed if not targets)
         return Change(after=after, domain=_domain(after), keys=tuple(keys) or (_CLUSTER,))
 
     def domains(self, state: ClusterState) -> domains.Domains:

@@ -3,6 +3,7 @@
 The computations yield wherever the leader may pause them to do other work.
 """
 
+from collections import defaultdict
 from collections.abc import Collection, Generator, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
@@ -19,6 +20,7 @@ from warren.model.records import replace
 from warren.state import maps
 from warren.state.cluster import ClusterState
 
+DEPENDS_ON_ORDER = "that depends on which nodes are marked as down first"
 _IMPACTS = tuple(Impact)
 
 WorstEffects = dict[str, tuple[str, OutageEffect]]
@@ -45,16 +47,21 @@ class OutagePlanner:
         lost, before = dict.fromkeys(node.id for node in nodes), self.settled.state
         quorum = self.finder.quorum(lost)
         if quorum is None:
-            after = yield from self.settled.after_loss(lost)
+            endings = yield from self.settled.after_loss(list(lost))
         else:
-            after = self.settled.without_leader(lost)
-        found = [quorum, *self.finder.of_nodes(lost)]
-        for effect in self.finder.of_workloads(after, lost, has_leader=quorum is None):
-            found.append(effect)
-            yield
-        effects = sorted(filter(None, found), key=lambda each: _IMPACTS.index(each.impact))
+            endings = [self.settled.without_leader(lost)]
+        found: defaultdict[str, list[OutageEffect]] = defaultdict(list)
+        for after in endings:
+            for effect in self.finder.of_workloads(after, lost, has_leader=quorum is None):
+                if effect is not None:
+                    found[effect.subject].append(effect)
+                yield
+        worst = (_worst(each, len(endings)) for each in found.values())
+        effects = list(filter(None, (quorum, *self.finder.of_nodes(lost), *worst)))
+        effects.sort(key=lambda each: _IMPACTS.index(each.impact))
         harmed = {each.kind for each in effects if each.impact.reaches(Impact.DEGRADED)}
-        new = (task for _, was, task in maps.changes(before.tasks, after.tasks) if task and not was)
+        changes = maps.changes(before.tasks, endings[0].tasks)
+        new = (task for _, was, task in changes if task and not was)
         return Outage(
             name=name,
             nodes=tuple(node.spec.name for node in nodes),
@@ -118,8 +125,12 @@ class OutagePlanner:
             yield f"these nodes are already down or silent, and stay so: {listed(sorted(down))}"
         if incomplete:
             yield f"these services lack tasks without any outage: {listed(incomplete)}"
-        if rolling := simulation.proceeding_rollouts(current):
+        if rolling := [
+            n for n in simulation.proceeding_rollouts(current) if n not in state.rolling()
+        ]:
             yield f"the rollouts of these services are assumed to succeed first: {listed(rolling)}"
+        if blocked := simulation.proceeding_rollouts(state):
+            yield f"the rollouts of these services are assumed to stay blocked: {listed(blocked)}"
         if others := self.finder.external_members():
             yield f"these members of etcd are on no node, and are assumed to stay: {listed(others)}"
         most = outages.tolerated(len(state.ready_node_ids()))
@@ -128,6 +139,18 @@ class OutagePlanner:
                 f"if more than {most} nodes fall silent together, the leader waits for at least "
                 f"{outages.WAIT:g}s, and then replaces their tasks gradually"
             )
+
+
+def _rank(effect: OutageEffect) -> tuple[int, int]:
+    return _IMPACTS.index(effect.impact), effect.ready_tasks or 0
+
+
+def _worst(effects: Sequence[OutageEffect], endings: int) -> OutageEffect:
+    """Returns the worst of an object's effects in the endings of an outage that have any."""
+    worst = min(effects, key=_rank)
+    if sum(_rank(each) == _rank(worst) for each in effects) == endings:
+        return worst
+    return replace(worst, message=f"{worst.message}; {DEPENDS_ON_ORDER}")
 
 
 def describe(outage: str, effect: OutageEffect) -> str:

@@ -6,23 +6,23 @@ stays as it is, and so does one whose pushed image no live node can provide. No 
 """
 
 import sys
-from collections.abc import Collection, Generator, Iterable, Iterator
+from collections.abc import Collection, Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import count
 
-from warren.core.cluster import nodes
+from warren.core.cluster import nodes, outages
 from warren.core.cluster.failure_detector import Findings
 from warren.core.images import copies
 from warren.core.placement import eligibility, loads, scheduler
-from warren.core.plans import dependencies, rollouts
+from warren.core.plans import rollouts
 from warren.core.reconcile import GROUP_SIZE, Inputs, Reconciliation
 from warren.model.nodes import NodeState, NodeStatus
 from warren.model.pushed_images import PushedImage
 from warren.model.records import replace
 from warren.model.rollouts import RolloutState
 from warren.model.tasks import Health, Task, TaskState
-from warren.state import images, maps
+from warren.state import images, maps, mounts
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
 from warren.state.commands import Batch
@@ -39,13 +39,22 @@ def proceeding_rollouts(state: ClusterState) -> list[str]:
 
 
 def finish_rollouts(state: ClusterState, now: datetime) -> ClusterState:
-    """Returns the state in which the plans of these rollouts end. They need time to pass."""
-    for name in proceeding_rollouts(state):
-        state = dependencies.assume_met(state, name)
-        while state.services[name].live_rollout is not None:
-            plan, state = rollouts.simulate(state, name, now)
-            if not rollouts.is_truncated(plan):
-                break
+    """Returns the state in which the plans of these rollouts end. They need time to pass.
+
+    A rollout that is blocked stays as it is, unless the end of another one unblocks it.
+    """
+    waiting, has_progressed = proceeding_rollouts(state), True
+    while has_progressed:
+        blocked = []
+        for name in waiting:
+            plan, after = rollouts.simulate(state.fork(), name, now)
+            while rollouts.is_truncated(plan) and after.services[name].live_rollout is not None:
+                plan, after = rollouts.simulate(after, name, now)
+            if after.services[name].live_rollout is None:
+                state = after
+            else:
+                blocked.append(name)
+        waiting, has_progressed = blocked, len(blocked) < len(waiting)
     return state
 
 
@@ -80,29 +89,48 @@ class SettledCluster:
         ready = (state.nodes[each].status.since for each in state.ready_node_ids())
         now = max(now, min(ready, default=now) + max(scheduler.STARTUP_TIMEOUTS.values()))
         start = SettledCluster(state, now, Reconciliation(GROUP_SIZE), count(1))
-        settled = yield from start._run(eligibility.silent_nodes(state), list(state.tasks))
+        silent = eligibility.silent_nodes(state)
+        settled = yield from start._run(silent, silent, state.tasks)
         return replace(start, state=settled)
 
-    def after_loss(self, lost: Collection[str]) -> Generator[None, None, ClusterState]:
-        """Returns the state once the leader has done what it can about the nodes with these IDs."""
-        branch = replace(self, state=self.state.fork(), reconciliation=self.reconciliation.fork())
-        return (yield from branch._run(lost, ()))
+    def after_loss(self, lost: Sequence[str]) -> Generator[None, None, list[ClusterState]]:
+        """Returns the states in which the loss of the nodes with these IDs can end.
+
+        The leader rarely marks several nodes as down at once. If room is short, the order decides
+        which tasks get it, so the nodes are also lost gradually, in both directions.
+        """
+        first = yield from self._lose(lost, len(lost))
+        pending = loads.for_state(first).pending.values()
+        new = (task for task in pending if task.id not in self.state.tasks)
+        if len(lost) == 1 or all(mounts.bindings(first, task.template) for task in new):
+            return [first]
+        size = outages.batch_size(len(self.state.nodes))
+        forward = yield from self._lose(lost, size)
+        return [first, forward, (yield from self._lose(lost[::-1], size))]
 
     def without_leader(self, lost: Collection[str]) -> ClusterState:
         """Returns the state as it would be if only the loss itself were recorded."""
-        decision = nodes.decide(self.state, self.now, self._findings(self.state, lost))
+        decision = nodes.decide(self.state, self.now, self._findings(self.state, lost, lost))
         return apply(self.state.fork(), Batch(commands=decision.commands))[0]
 
+    def _lose(self, lost: Sequence[str], batch_size: int) -> Generator[None, None, ClusterState]:
+        branch = replace(self, state=self.state.fork(), reconciliation=self.reconciliation.fork())
+        for start in range(0, len(lost), batch_size):
+            state = yield from branch._run(lost, lost[start : start + batch_size])
+            branch = replace(branch, state=state)
+        return branch.state
+
     def _run(
-        self, lost: Collection[str], unsettled: Iterable[str]
+        self, down: Collection[str], ending: Collection[str], unsettled: Iterable[str] = ()
     ) -> Generator[None, None, ClusterState]:
+        """Settles the cluster. `down` nodes get no tasks, and those in `ending` lose theirs."""
         state, waiting = self.state, set(unsettled)
         applied = dict.fromkeys(state.nodes, sys.maxsize)
         for _ in range(_ROUNDS_MAX):
             inputs = Inputs(
                 now=self.now,
                 new_id=lambda: f"o{next(self.ids):07}",
-                contacts=self._findings(state, lost),
+                contacts=self._findings(state, down, ending),
                 applied=applied,
             )
             decision = yield from self.reconciliation.steps(state, inputs)
@@ -115,10 +143,12 @@ class SettledCluster:
             yield
         raise AssertionError("the controllers keep changing the simulated cluster")
 
-    def _findings(self, state: ClusterState, lost: Collection[str]) -> Findings:
-        down = NodeStatus(state=NodeState.DOWN, since=self.now)
-        new = (each for each in lost if state.nodes[each].status.state is not NodeState.DOWN)
-        return Findings(statuses=dict.fromkeys(new, down), down=tuple(lost))
+    def _findings(
+        self, state: ClusterState, down: Iterable[str], ending: Iterable[str]
+    ) -> Findings:
+        status = NodeStatus(state=NodeState.DOWN, since=self.now)
+        new = (each for each in down if state.nodes[each].status.state is not NodeState.DOWN)
+        return Findings(statuses=dict.fromkeys(new, status), down=tuple(ending))
 
     def _report(self, state: ClusterState, waiting: set[str]) -> ClusterState:
         """Ends the stopping tasks, or else starts the new ones, and takes them out of `waiting`."""

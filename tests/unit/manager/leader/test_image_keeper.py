@@ -12,6 +12,7 @@ from warren.client import Client, connect
 from warren.core.images import copies
 from warren.core.plans import drain_status
 from warren.manager.leader import image_keeper
+from warren.model.clusters import ClusterSpec
 from warren.model.errors import FailedPrecondition
 from warren.model.nodes import Availability, NodeState, NodeStatus
 from warren.model.pushed_images import ImagePush, PushedImage
@@ -264,3 +265,19 @@ def test_a_drain_waits_for_the_only_copy_if_another_node_can_take_it(
     remaining = drain_status.remaining_tasks(replace(state, images={"sha256:a": image}), node)
 
     assert [each.reason for each in remaining] == ["image shop:1 has no other copy yet"] * waits
+
+
+def test_an_image_gets_a_copy_outside_the_zone_that_has_all_others(
+    manager: InMemoryManager, client: Client, pushed: ImagePush
+) -> None:
+    both = holders(manager, pushed)
+    for name in NODES:
+        labels = {"zone": "a" if name in both else "b"}
+        change_node(manager, name, spec=replace(manager.state.nodes[name].spec, labels=labels))
+    assert "pushed images" not in client.plan_outage(label="zone=a").outages[0].intact
+
+    client.apply_cluster(ClusterSpec(survive_loss_of="zone"), ["survive_loss_of"])
+    change_node(manager, "m1")
+
+    assert holders(manager, pushed) == list(NODES)
+    assert "pushed images" in client.plan_outage(label="zone=a").outages[0].intact

@@ -1,10 +1,10 @@
 // The page of one node: its state, conditions, usage, tasks, host and volumes.
-import {html} from "./preact.js";
+import {html, useContext} from "./preact.js";
 import {affects, useRead} from "./live.js";
 import {query} from "./routing.js";
 import {Time, count, humanize} from "./format.js";
 import {Link, Links, urlOf} from "./links.js";
-import {ErrorNotice, Labels, State} from "./parts.js";
+import {ErrorNotice, Labels, SessionContext, State} from "./parts.js";
 import {DetailPage, Facts, PAGE_SIZE, Section, Table} from "./lists.js";
 import {UsageCharts} from "./charts.js";
 import {useNodeLoads} from "./node-loads.js";
@@ -29,6 +29,7 @@ function Summary({node}) {
   const load = useNodeLoads().get(node.name);
   const roles = [...node.roles, node.leader && "leader", node.edge && "edge", node.border && "border"];
   const floating = floatingAddresses(node);
+  const canPlan = useContext(SessionContext).methods.includes("PlanOutage");
   return html`
     <div class="headline"><${NodeState} node=${node} /></div>
     <${NodeActions} node=${node} />
@@ -41,6 +42,7 @@ function Summary({node}) {
       ["Memory", html`<${Memory} node=${node} load=${load} />`],
       ["GPUs, devices", hasDevices(node) && html`<${Devices} node=${node} />`],
       ["Labels", Object.keys(node.labels || {}).length > 0 && html`<${Labels} of=${node.labels} />`],
+      ["If it is lost", canPlan && html`<a href=${`/outage-plan${query({node: node.name})}`}>Outage plan</a>`],
     ]} />
     ${node.held_ports.map(held => html`<p class="note">Port ${held.port}/${held.protocol} of
       ${" "}<${Link} kind="service" name=${held.service} /> is not available here: ${held.holder}</p>`)}`;
