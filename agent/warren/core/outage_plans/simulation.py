@@ -1,7 +1,7 @@
 """Runs the leader's controllers on a copy of the state, until they have nothing left to do.
 
 The real `Reconciliation` makes every decision. This module only stands in for the workers: a task
-that is placed becomes ready, a job's task succeeds, and a stopped task ends. A task that has failed
+that is placed becomes ready, a run succeeds, and a stopped task ends. A task that is failing
 stays as it is, and so does one whose pushed image no live node can provide. No time passes.
 """
 
@@ -17,6 +17,8 @@ from warren.core.images import copies
 from warren.core.placement import eligibility, loads, scheduler
 from warren.core.plans import rollouts
 from warren.core.reconcile import GROUP_SIZE, Inputs, Reconciliation
+from warren.model.errors import FailedPrecondition
+from warren.model.jobs import RunState
 from warren.model.nodes import NodeState, NodeStatus
 from warren.model.pushed_images import PushedImage
 from warren.model.records import replace
@@ -25,9 +27,9 @@ from warren.model.tasks import Health, Task, TaskState
 from warren.state import images, maps, mounts
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
-from warren.state.commands import Batch
+from warren.state.commands import Batch, EndRun
 
-_ROUNDS_MAX = 10_000
+_ROUNDS_MAX = 5_000
 """A bound on the decisions of one simulation, far above what the largest outage needs."""
 _PROCEEDING = (RolloutState.RUNNING, RolloutState.ROLLING_BACK)
 
@@ -141,7 +143,7 @@ class SettledCluster:
             elif (state := self._report(state, waiting)) is before:
                 return state
             yield
-        raise AssertionError("the controllers keep changing the simulated cluster")
+        raise FailedPrecondition("too much is in progress to plan an outage; try again later")
 
     def _findings(
         self, state: ClusterState, down: Iterable[str], ending: Iterable[str]
@@ -151,20 +153,21 @@ class SettledCluster:
         return Findings(statuses=dict.fromkeys(new, status), down=tuple(ending))
 
     def _report(self, state: ClusterState, waiting: set[str]) -> ClusterState:
-        """Ends the stopping tasks, or else starts the new ones, and takes them out of `waiting`."""
+        """Ends the stopping tasks in `waiting`, or else its runs, or else starts the others."""
         placed = [t for t in map(state.tasks.get, waiting) if t is not None and loads.is_placed(t)]
         if stopping := [task for task in placed if not task.wanted]:
             return _with_tasks(state, (self._in(task, TaskState.STOPPED) for task in stopping))
+        if runs := sorted({(task.service, task.run) for task in placed if task.run}):
+            ends = (
+                EndRun(service=s, run=n, state=RunState.SUCCEEDED, now=self.now) for s, n in runs
+            )
+            return apply(state, Batch(commands=tuple(ends)))[0]
         waiting.clear()
-        starting = (t for t in placed if t.run or not (t.ready or t.status.failures))
-        return _with_tasks(
-            state,
-            (
-                self._in(task, TaskState.COMPLETE if task.run else TaskState.RUNNING)
-                for task in starting
-                if missing_image(state, task) is None
-            ),
+        starting = (
+            t for t in placed if not (t.ready or t.status.failures or t.status.health_output)
         )
+        able = (task for task in starting if missing_image(state, task) is None)
+        return _with_tasks(state, (self._in(task, TaskState.RUNNING) for task in able))
 
     def _in(self, task: Task, state: TaskState) -> Task:
         status = replace(task.status, state=state, since=self.now, health=Health.NONE)

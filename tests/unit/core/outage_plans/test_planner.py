@@ -15,13 +15,19 @@ from warren.model.nodes import NodeRole
 from warren.model.outage_plans import Impact
 from warren.model.pushed_images import PushedImage
 from warren.model.routes import NamedRoute
+from warren.model.services import Placement
 from warren.model.stores import EtcdEndpointView, EtcdView
+from warren.model.tasks import Health
 from warren.state.apply import apply
 from warren.state.commands import PutService
 from warren.testing.builders import (
     NOON,
     a_floating_node,
+    a_job,
     a_node,
+    a_run,
+    a_run_task,
+    a_service,
     a_state,
     a_task,
     a_volume,
@@ -247,12 +253,7 @@ def test_the_verdict_follows_the_threshold_and_leaves_out_what_is_ignored():
 
 
 def test_a_rollout_finishes_first_however_long_its_plan_is():
-    service = an_update(
-        replicas=40,
-        placement=manifest.parse_service({"name": "x", "image": "x", "placement": ON_W1})[
-            0
-        ].placement,
-    )
+    service = an_update(replicas=40, placement=Placement(constraints=("node.name == w1",)))
     tasks = [a_task(slot, "w2") for slot in range(1, 41)]
     old = replace(service.revisions[0], template=tasks[0].template)
     service = replace(service, revisions=(old, service.revisions[1]))
@@ -261,6 +262,23 @@ def test_a_rollout_finishes_first_however_long_its_plan_is():
 
     assert found.failure.startswith("without w1, service web is down: 0 of 40 ready")
     assert found.warnings == ("the rollouts of these services are assumed to succeed first: web",)
+
+
+def test_a_long_run_ends_at_once_and_frees_its_room():
+    policy = {"completions": 10_000, "parallelism": 1}
+    job = a_job(runs=[a_run(**policy)], **policy)
+    state = a_cluster({"name": "web", "replicas": 2}, services=[job], tasks=[a_run_task()])
+
+    assert effects(state, "w1") == []
+
+
+def test_a_task_that_fails_its_health_check_is_not_counted_on():
+    sick = a_task(2, "w2", health=Health.STARTING, health_output="connection refused")
+    state = a_cluster(services=[a_service(replicas=2)], tasks=[a_task(1, "w1"), sick])
+
+    assert effects(state, "w1") == [
+        "interrupted service web: has no ready task until its replacement has started"
+    ]
 
 
 def test_what_is_already_missing_is_a_warning_and_not_an_effect():
