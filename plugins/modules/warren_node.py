@@ -377,6 +377,9 @@ def absent(module: WarrenModule) -> dict[str, Any]:
         for warning in getattr(client, "last_copy_warnings", lambda _: ())(name):
             module.warn(warning)
         try:
+            if module.check_mode and hasattr(client, "node_removal_warnings"):
+                for warning in client.node_removal_warnings(name, force=module.params["force"]):
+                    module.warn(warning)
             changed = client.delete_node(
                 name, force=module.params["force"], dry_run=module.check_mode
             )

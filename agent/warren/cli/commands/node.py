@@ -344,9 +344,11 @@ def rm(options: Options) -> int:
 
     def delete(name: str, dry_run: bool) -> "Deleted":
         before = options.names[: options.names.index(name)]
-        warnings = tuple(f"warning: {each}" for each in client.last_copy_warnings(name, before))
+        warnings = client.last_copy_warnings(name, before)
+        if options.dry_run:
+            warnings += client.node_removal_warnings(name, force=options.force)
         deleted = resources.deleter(client, kinds.NODE, force=options.force)(name, dry_run)
-        return replace(deleted, warnings=warnings)
+        return replace(deleted, warnings=tuple(f"warning: {each}" for each in warnings))
 
     def check(names: Sequence[str]) -> None:
         from warren.api import request_versions

@@ -65,6 +65,10 @@ class NodeCalls(RpcCalls):
         """
         return self._rpc_changed("DeleteNode", name=name, force=force, dry_run=dry_run)
 
+    def node_removal_warnings(self, name: str, *, force: bool = False) -> tuple[str, ...]:
+        """Returns the leader's warnings from a dry run of `delete_node`."""
+        return tuple(self._send("DeleteNode", name=name, force=force, dry_run=True).warnings)
+
     def check_node_removals(
         self, first: str, others: Sequence[str] = (), *, force: bool = False
     ) -> None:

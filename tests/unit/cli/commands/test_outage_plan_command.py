@@ -68,6 +68,7 @@ def test_the_plan_lists_the_effects_and_fails_for_what_stays_down(warren, apply,
         "service update web --reserve-memory 3GiB",
         "service create more more:1 --reserve-memory 1GiB --replicas 3",
         "node drain m3",
+        "node rm m3 --force",
     ],
 )
 def test_every_change_that_uses_up_the_margin_warns_in_a_dry_run(warren, guarded, words):
@@ -75,6 +76,22 @@ def test_every_change_that_uses_up_the_margin_warns_in_a_dry_run(warren, guarded
 
     assert shown.code == 0, shown.err
     assert WARNING in shown.out + shown.err
+
+
+@pytest.mark.parametrize(
+    ("first", "then"),
+    [
+        ("service update web --reserve-memory 1GiB", "rollout rollback web"),
+        ("service stop web", "service start web"),
+    ],
+)
+def test_going_back_to_a_tight_cluster_warns(warren, apply, guarded, first, then):
+    apply({**WEB, "replicas": 5})
+    assert warren(*first.split()).code == 0
+
+    shown = warren(*then.split(), "--dry-run")
+
+    assert WARNING in shown.out + shown.err, shown
 
 
 def test_only_what_a_change_makes_worse_is_a_warning(warren, apply, guarded):
