@@ -18,6 +18,7 @@
     link_network: "{{ warren_cluster_link_network | default(omit) }}"
     border_port: "{{ warren_cluster_border_port | default(omit) }}"
     protect_nodes: "{{ warren_cluster_protect_nodes | default(omit) }}"
+    survive_loss_of: "{{ warren_cluster_survive_loss_of | default(omit) }}"
     default_access: "{{ warren_cluster_default_access }}"
     acme: "{{ __cluster_acme }}"
     trusted_proxies: "{{ __cluster_options.warren_trusted_proxies }}"

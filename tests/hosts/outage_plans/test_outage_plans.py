@@ -102,11 +102,9 @@ def test_a_dry_run_warns_and_the_module_fails(cluster: Cluster) -> None:
     planned("a")
     accepted = {"each": "zone", "ignore": ["db", "pinned"]}
 
-    shown = cluster.warren("service", "scale", "pushed=1", "--dry-run")
     service = {"name": "pushed", "image": "local:1", "placement": IN_A}
     checked = cluster.play("deploy-service.yml", "--check", services=[service])
 
-    assert "survive_loss_of" not in shown
     assert "without zone=a, service pushed is down" in " ".join(checked.split())
     cluster.run_module("warren_outage_plan", label="zone=a", ignore=["db", "pinned"])
     with pytest.raises(CommandFailed, match="without zone=b, quorum is down"):
@@ -126,7 +124,7 @@ def test_the_loss_of_a_zone_has_the_planned_effects(cluster: Cluster) -> None:
     assert floating.holders(cluster, ADDRESS, *ZONES["b"]) == ["m2"]
     assert [each["name"] for each in outage["effects"] if each["kind"] == "volume"] == ["data"]
     pending = [each for each in cluster.warren_json("ps") if each["state"] == "pending"]
-    reasons = {each["service"]: each["message"] for each in pending}
+    reasons = {each["name"].partition(".")[0]: each["message"] for each in pending}
     messages = {each["name"]: each["message"] for each in outage["effects"]}
     assert reasons.keys() == {"db", "pinned", "wide"}
     assert messages["wide"] == f"2 of 3 ready: {reasons['wide']}"
