@@ -7548,13 +7548,13 @@ class PlanOutageRequest(_message.Message):
     NODES_FIELD_NUMBER: _builtins.int
     LABEL_FIELD_NUMBER: _builtins.int
     EACH_FIELD_NUMBER: _builtins.int
-    FAIL_ON_FIELD_NUMBER: _builtins.int
+    THRESHOLD_FIELD_NUMBER: _builtins.int
     IGNORE_FIELD_NUMBER: _builtins.int
     label: _builtins.str
     """The label of the nodes that are lost together, as KEY=VALUE."""
     each: _builtins.str
     """`node` for an outage of each node, or the key of a label for one of each of its values."""
-    fail_on: Global___Impact.ValueType
+    threshold: Global___Impact.ValueType
     """The least impact that the cluster does not survive. The default is `down`."""
     @_builtins.property
     def nodes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
@@ -7570,12 +7570,12 @@ class PlanOutageRequest(_message.Message):
         nodes: _abc.Iterable[_builtins.str] | None = ...,
         label: _builtins.str = ...,
         each: _builtins.str = ...,
-        fail_on: Global___Impact.ValueType = ...,
+        threshold: Global___Impact.ValueType = ...,
         ignore: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["each", b"each", "fail_on", b"fail_on", "ignore", b"ignore", "label", b"label", "nodes", b"nodes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["each", b"each", "ignore", b"ignore", "label", b"label", "nodes", b"nodes", "threshold", b"threshold"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -58,7 +58,7 @@ class Outage:
     """The node's name, a list of such names, or a label such as `zone=a`."""
     nodes: tuple[str, ...]
     survives: bool = True
-    """False if an effect that is not ignored reaches the plan's `fail_on`."""
+    """False if an effect that is not ignored reaches the plan's threshold."""
     replaced_tasks: int = 0
     """The number of tasks that start on other nodes."""
     intact: tuple[str, ...] = ()

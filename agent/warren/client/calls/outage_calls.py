@@ -27,6 +27,6 @@ class OutageCalls(RpcCalls):
         the cluster's `survive_loss_of`, or `node`. The objects in `ignore` never fail the plan.
         """
         request = warren_pb2.PlanOutageRequest(nodes=nodes, label=label, each=each, ignore=ignore)
-        request.fail_on = warren_pb2.Impact.Value(f"IMPACT_{fail_on.name}")
+        request.threshold = warren_pb2.Impact.Value(f"IMPACT_{fail_on.name}")
         response = self._call("PlanOutage", request, duration=_PLANNING_SECONDS)
         return convert.from_message(response, OutagePlan)

@@ -20,7 +20,7 @@ class OutagePlansApi:
         self, request: warren_pb2.PlanOutageRequest, caller: ApiCaller
     ) -> warren_pb2.OutagePlan:
         context = self._context
-        name = warren_pb2.Impact.Name(request.fail_on or warren_pb2.IMPACT_DOWN)
+        name = warren_pb2.Impact.Name(request.threshold or warren_pb2.IMPACT_DOWN)
         fail_on = Impact[name.removeprefix("IMPACT_")]
         async with context.outage_plan:
             state = await context.store.barrier()
