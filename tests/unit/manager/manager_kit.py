@@ -146,7 +146,7 @@ async def running_manager(
         )
         spec = ClusterSpec(api_port=ports[0], join_port=ports[1], gateway_port=gateway_port)
         membership = create.create_cluster(config, spec, NodeSpec(name="m1", roles=BOTH), "key")
-        log = FakeLog(membership.raft_address)
+        log = FakeLog(membership.raft_address, node_id=membership.node_id)
         store = Store(log, AuditFile(config.audit_dir))
         context = ManagerContext(config=config, membership=replace(membership), store=store)
         manager, stop, ready = Manager(context), asyncio.Event(), asyncio.Event()
