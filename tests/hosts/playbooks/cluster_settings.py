@@ -37,6 +37,7 @@ CHANGED = {
     "warren_cluster_border_port": 51831,
     "warren_cluster_default_access": "closed",
     "warren_cluster_protect_nodes": True,
+    "warren_cluster_survive_loss_of": "node",
     "warren_cluster_mesh_mtu": 1380,
     "warren_gateway_port": 7542,
     "warren_stacks": {

@@ -7,6 +7,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
+from warren.core.outage_plans.simulation import SettledCluster
 from warren.core.placement.disruptions import DisruptionBudget
 
 from tests.simulation.leader import scenarios, shrinking
@@ -32,7 +33,7 @@ def test_the_invariants_hold_and_the_seeds_reach_every_outcome() -> None:
         *(f"{strategy} {end}" for strategy in ("rolling", "blue_green", "canary") for end in ends),
         *("runs succeeded", "runs failed", "runs cancelled", "runs of rollouts", "moves done"),
         *("back_up", "autoscaler steps", "leaders lost at a step", "dry runs compared"),
-        *(f"outages with service {each}" for each in ("down", "degraded", "interrupted")),
+        *(f"outages with service {each}" for each in ("down", "degraded")),
         *(f"outages with {each} degraded" for each in ("volume", "image")),
     }
     assert expected <= set(counts)
@@ -69,3 +70,15 @@ def test_a_missing_guard_is_found_and_shrunk(monkeypatch: pytest.MonkeyPatch) ->
     found = shrinking.shrink(scenarios.Scenario(seed=1, nodes=2, steps=padded, dry_runs=[]))
 
     assert (found.steps, shrinking.violation(found)) == (needed, "successor_has_a_node")
+
+
+def test_an_outage_plan_that_is_wrong_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    steps = [{"do": "apply", "service": {"name": n, "image": "good:1"}} for n in ("web", "db")]
+    scenario = scenarios.Scenario(seed=1, nodes=2, steps=steps, dry_runs=[])
+    simulation = Simulation(scenario)
+    simulation.run()
+
+    monkeypatch.setattr(SettledCluster, "_report", lambda _, state, waiting: state)
+
+    assert simulation.cluster.counts["outages with service interrupted"] == 1
+    assert shrinking.violation(scenario) == "outage_plan_tells_the_truth"

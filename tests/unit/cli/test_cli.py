@@ -570,6 +570,7 @@ def test_an_issued_context_is_added_and_removed(warren: Run, tmp_path: Path) -> 
                 "token",
                 "ui",
                 "problems",
+                "plan",
                 "notification",
                 "events",
                 "audit",

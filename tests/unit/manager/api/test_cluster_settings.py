@@ -37,6 +37,7 @@ CHANGED: dict[str, Any] = {
     "task_history": 7,
     "default_access": "closed",
     "protect_nodes": True,
+    "survive_loss_of": "node",
     "acme.email": "ops@shop.example",
     "acme.directory": "https://ca.example/dir",
     "acme.ca": AUTHORITY.certificate,

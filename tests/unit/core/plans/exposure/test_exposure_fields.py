@@ -64,6 +64,7 @@ FIELDS = {
         "name mesh_network task_subnet_prefix vip_network heartbeat_interval node_down_after "
         "api_port join_port raft_port mesh_port dns_domain dns_forwarders drain_timeout mesh_mtu "
         "task_history acme notifications identity_lifetime link_network border_port state_backup "
+        "survive_loss_of "
         # These two control access to Warren's API, which docs/deploy/exposure.md excludes.
         "stacks identity_providers",
     ),
