@@ -30,7 +30,7 @@
 #   deploy_build_pull    like deploy_build_force, and pull newer base images (default: false)
 #   deploy_wait          wait until the services are running (default: true)
 #   deploy_wait_timeout  seconds to wait before failing (default: 300)
-#   warren_fail_on       with `exposure`, refuse a change that makes something reachable or readable (default: none)
+#   warren_fail_on_exposure  refuse a change that makes something reachable or readable (default: false)
 #   warren_context       context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
 #                        inventory's warren_cluster_name, then the current context)
 #

@@ -42,7 +42,7 @@ context. All playbooks accept it except {without_context}.
 `warren_show_values=true` shows the values of variables and similar fields, which diffs and failed
 tasks [otherwise hide](../security/sensitive-values.md#what-plans-hide).
 
-`warren_fail_on=exposure` refuses each task that
+`warren_fail_on_exposure=true` refuses each task that
 [makes something reachable or readable](../deploy/exposure.md).
 """
 _ENTRY = re.compile(r"  (\w+(?:, \w+)*)  +(\S.*)")

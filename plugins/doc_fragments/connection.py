@@ -63,15 +63,14 @@ options:
     type: bool
     default: false
     version_added: 0.4.0
-  fail_on:
+  fail_on_exposure:
     description:
-      - With V(exposure), the cluster refuses a change that makes something reachable or readable,
-        such as a port, a route or a secret. In check mode, the task returns its plan and fails.
+      - Whether the cluster refuses a change that makes something reachable or readable, such as a
+        port, a route or a secret. In check mode, the task returns its plan and fails.
       - With or without this option, the result of such a change lists those things in C(exposure).
-      - If omitted, the variable C(warren_fail_on) applies.
-    type: list
-    elements: str
-    choices: [exposure]
+      - If omitted, the variable C(warren_fail_on_exposure) applies.
+    type: bool
+    default: false
     version_added: 0.4.0
 requirements:
   - python >= 3.11

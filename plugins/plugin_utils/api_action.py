@@ -78,7 +78,7 @@ class ApiAction(ForkingAction):
     ) -> dict[str, Any]:
         """Runs the module, with numbers that YAML would alter restored to their source text."""
         self._task.args = as_typed(self._task.args)
-        for option in ("show_values", "fail_on"):
+        for option in ("show_values", "fail_on_exposure"):
             value = self._templar.template((task_vars or {}).get(f"warren_{option}", ""))
             if value and not self._task.action.endswith("warren_context"):  # It calls no API.
                 self._task.args.setdefault(option, value)

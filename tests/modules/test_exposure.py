@@ -1,4 +1,4 @@
-"""Tests the exposure diff in the results of modules, and the option `fail_on`."""
+"""Tests the exposure diff in the results of modules, and the option `fail_on_exposure`."""
 
 import json
 
@@ -8,7 +8,7 @@ from tests.modules.conftest import Call, Play, task
 CRON = {"name": "cron", "image": "cron:1", "user": "root"}
 LINE = "cron now runs as root"
 REFUSED = f"the change is refused because it adds exposure: {LINE}"
-GATE = {"fail_on": "exposure"}
+GATE = {"fail_on_exposure": True}
 
 
 def test_a_result_has_the_lines_in_check_mode_and_in_a_real_run(call: Call) -> None:
@@ -51,7 +51,7 @@ def test_the_playbook_shows_the_lines_and_has_a_variable_for_the_gate(
     playbook: Play, manager: InMemoryManager
 ) -> None:
     words = ("deploy-service.yml", "-e", json.dumps({"service": CRON}))
-    gate = ("-e", "warren_fail_on=exposure")
+    gate = ("-e", "warren_fail_on_exposure=true")
 
     shown, checked = (playbook(*words, "--check", "--diff", *more) for more in ((), gate))
     real = playbook(*words, *gate)
@@ -59,3 +59,11 @@ def test_the_playbook_shows_the_lines_and_has_a_variable_for_the_gate(
     assert (shown.code, checked.code, real.code, manager.state.services) == (0, 2, 2, {})
     assert f"\nexposure: {LINE}\n" in shown.output
     assert (REFUSED in checked.output, REFUSED in real.output) == (True, True)
+
+
+def test_the_variable_leaves_the_fail_on_of_other_modules_alone(play: Play) -> None:
+    checks = ("warren_problems_info", "warren_outage_plan")
+
+    done = play(*(task(each, {}) | {"vars": {"warren_fail_on_exposure": True}} for each in checks))
+
+    assert (done.code, [each["failed"] for each in done.results]) == (0, [False, False])

@@ -306,9 +306,9 @@ class Route:
             return (self.path + web_addresses.PATH_END,)
         if self.path_match is PathMatch.PREFIX and self.path != "/":
             return (self.path,)
-        stem = self.path.rstrip("/")
-        segments = f"{stem}/", stem + web_addresses.PATH_END
-        return (f"{self.path}/",) if self.subpaths_only else segments
+        return (
+            (f"{self.path}/",) if self.subpaths_only else web_addresses.segment_prefixes(self.path)
+        )
 
     @property
     def auth_services(self) -> tuple[str, ...]:

@@ -134,3 +134,8 @@ def refuse_token(text: str, what: str) -> str | None:
         return None
     instead = re.sub(r"[^0-9A-Za-z]+", "-", text).strip("-") or "X-Canary"
     return f"{text!r} is not a valid {what} name; use letters, digits and hyphens ({instead})"
+
+
+def segment_prefixes(path: str) -> tuple[str, str]:
+    """Returns the prefixes that match `/api/x` and `/api`, but not `/apix`."""
+    return f"{path.rstrip('/')}/", path.rstrip("/") + PATH_END

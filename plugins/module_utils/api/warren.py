@@ -51,7 +51,7 @@ CONNECTION_ARGUMENTS: dict[str, Any] = {
     "timeout": {"type": "float", "default": 10.0},
     "origin": {"type": "str"},
     "show_values": {"type": "bool", "default": False},
-    "fail_on": {"type": "list", "elements": "str", "choices": ["exposure"]},
+    "fail_on_exposure": {"type": "bool", "default": False},
 }
 
 WAIT_ARGUMENTS: dict[str, Any] = {
@@ -79,7 +79,7 @@ class WarrenModule(AnsibleModule):
         require_warren(self)
 
     def exit_json(self, **result: Any) -> None:
-        """Exits with the exposure diff in the result. In check mode, `fail_on` fails here."""
+        """Exits with the exposure diff in the result. In check mode, the gate fails here."""
         if (gate := self._gate) is not None:
             result = _with_exposure(result, gate.lines, is_plan=self.check_mode)
             try:
@@ -136,7 +136,7 @@ class WarrenModule(AnsibleModule):
             timeout=self.params["timeout"],
             **more,
         )
-        fail_on = self.params["fail_on"] or ()
+        fail_on = ("exposure",) if self.params["fail_on_exposure"] else ()
         try:
             from warren.client.exposure import ExposureGate
 
@@ -145,7 +145,7 @@ class WarrenModule(AnsibleModule):
         except ImportError:  # An older agent cannot apply the gate.
             if fail_on:
                 message = "requires a newer warren-cluster package"
-                raise InvalidInput(message, path="fail_on") from None
+                raise InvalidInput(message, path="fail_on_exposure") from None
         self._clients.append(client)
         return client
 

@@ -1,1 +1,4 @@
-"""Predicts the effect of a change before anything is stored."""
+"""Predicts the effect of a change before anything is stored.
+
+- `exposure`: what a change makes reachable or readable
+"""

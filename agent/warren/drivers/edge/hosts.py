@@ -12,11 +12,7 @@ from dataclasses import dataclass
 from urllib.parse import unquote_to_bytes
 
 from warren.model.ingress import ProxyConfig, Site
-from warren.model.routes import PathMatch, Route
-from warren.model.web_addresses import patterns_for
-
-PATH_END = "?"
-"""The text that marks the end of a path in a lookup. A path cannot contain a question mark."""
+from warren.model.web_addresses import PATH_END, patterns_for, segment_prefixes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -24,7 +20,7 @@ class PathTarget:
     """A route of a host."""
 
     prefixes: tuple[str, ...]
-    """The paths, as `route_prefixes` returns them."""
+    """The paths, as in `Route.prefixes`."""
     site: Site | None
     """The route's site, or None if the route is not served."""
 
@@ -56,7 +52,7 @@ def reachable(config: ProxyConfig) -> Mapping[str, tuple[PathTarget, ...]]:
     for site in config.sites.values():
         route = site.route.route
         if not route.takes_other_tls:
-            target = PathTarget(prefixes=route_prefixes(route), site=site)
+            target = PathTarget(prefixes=route.prefixes, site=site)
             own.setdefault(route.host, []).append(target)
     for host, path in sorted(config.unserved):
         own.setdefault(host, []).append(PathTarget(prefixes=segment_prefixes(path), site=None))
@@ -96,20 +92,6 @@ def client_ca(targets: tuple[PathTarget, ...]) -> str:
     """Returns the secret that verifies client certificates in the handshakes of one host."""
     secrets = (each.site.route.route.client_ca_secret for each in targets if each.site)
     return next(filter(None, secrets), "")
-
-
-def route_prefixes(route: Route) -> tuple[str, ...]:
-    """Returns the texts that the route's paths start with, once `PATH_END` is appended to them."""
-    if route.path_match is PathMatch.EXACT:
-        return (route.path + PATH_END,)
-    if route.path_match is PathMatch.PREFIX and route.path != "/":
-        return (route.path,)
-    return (f"{route.path}/",) if route.subpaths_only else segment_prefixes(route.path)
-
-
-def segment_prefixes(path: str) -> tuple[str, str]:
-    """Returns the prefixes that match `/api/x` and `/api`, but not `/apix`."""
-    return f"{path.rstrip('/')}/", path.rstrip("/") + PATH_END
 
 
 def canonical(path: str) -> bytes:

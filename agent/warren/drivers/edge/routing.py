@@ -11,7 +11,7 @@ from warren.drivers.edge import hosts, replies
 from warren.drivers.haproxy.syntax import NOTHING, host_lookup, map_file, set_parent
 from warren.model.ingress import ProxyConfig, Site
 from warren.model.routes import RouteTls
-from warren.model.web_addresses import ANY_HOST
+from warren.model.web_addresses import ANY_HOST, PATH_END, segment_prefixes
 
 UNSERVED = "unserved"
 """The backend for routes that are not served."""
@@ -65,12 +65,12 @@ class Routing:
         """Returns the maps that the rules read, by file name."""
         config = self._served
         routes = [
-            (site.route.route.host, hosts.route_prefixes(site.route.route), target(site))
+            (site.route.route.host, site.route.route.prefixes, target(site))
             for site in config.sites.values()
             if not site.route.route.takes_other_tls
         ]
         routes += (
-            (host, hosts.segment_prefixes(path), UNSERVED) for host, path in sorted(config.unserved)
+            (host, segment_prefixes(path), UNSERVED) for host, path in sorted(config.unserved)
         )
         entries = ((host + each, to) for host, prefixes, to in routes for each in prefixes)
         found = {"routes.map": map_file(entries)}
@@ -93,7 +93,7 @@ class Routing:
 
     def _select(self, condition: str) -> Iterator[str]:
         when = f" if {condition}" if condition else ""
-        lookup = f"concat(,txn.path,{hosts.PATH_END}),map_beg(routes.map)"
+        lookup = f"concat(,txn.path,{PATH_END}),map_beg(routes.map)"
         otherwise = f"if {condition} !{{ var(txn.to) -m found }}"
         yield f"http-request set-var(txn.path) path{when}"
         yield f"http-request set-var(txn.to) var(txn.host),{lookup}{when}"
@@ -134,7 +134,7 @@ def _compare(condition: str) -> Iterator[str]:
     yield f"http-request set-var(txn.canonical) {_CANONICAL} if {condition}"
     yield (
         "http-request set-var(txn.wanted)"
-        f" var(txn.guard),concat(,txn.canonical,{hosts.PATH_END}),hex,map_beg(guards.map)"
+        f" var(txn.guard),concat(,txn.canonical,{PATH_END}),hex,map_beg(guards.map)"
         f" if {condition}"
     )
     yield (

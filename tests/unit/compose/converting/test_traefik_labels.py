@@ -5,10 +5,9 @@ from typing import Any
 
 import pytest
 from warren.compose.converting.proxies.ingress import Ingress
-from warren.drivers.edge.hosts import PATH_END, route_prefixes
 from warren.model import manifest
 from warren.model.routes import NamedRoute, Route
-from warren.model.web_addresses import patterns_for
+from warren.model.web_addresses import PATH_END, patterns_for
 
 from tests.harness.password_hashes import APR1, BCRYPT
 from tests.unit.compose.converting.proxied import (
@@ -347,7 +346,7 @@ def test_no_pair_of_rules_opens_a_request_silently(ingress: Ingress) -> None:
 def route_for(routes: list[Route], host: str, path: str) -> Route | None:
     """Returns the route that an ingress node selects."""
     for pattern in patterns_for(host):
-        own = {key: each for each in routes if each.host == pattern for key in route_prefixes(each)}
+        own = {key: each for each in routes if each.host == pattern for key in each.prefixes}
         if found := [key for key in own if (path + PATH_END).startswith(key)]:
             return own[max(found, key=len)]
     return None

@@ -9,13 +9,12 @@ from warren.core.assignments import assignment
 from warren.core.edge import plan
 from warren.core.plans.exposure import diff
 from warren.core.traffic import network_policy
-from warren.drivers.edge import hosts
 from warren.drivers.edge.routing import Routing
 from warren.model.assignments import Assignment
 from warren.model.clusters import DefaultAccess
 from warren.model.ingress import ProxyConfig
 from warren.model.proxies import MtlsMode, ProxySettings
-from warren.model.routes import NamedRoute, PathMatch, Route, RouteTls
+from warren.model.routes import NamedRoute, PathMatch, RouteTls
 from warren.model.services import Port, Service
 from warren.model.web_addresses import PATH_END, patterns_for
 from warren.state.cluster import ClusterState
@@ -151,12 +150,3 @@ def test_a_change_without_lines_allows_nothing_new() -> None:
 
     assert {seed: each for seed, each in opened.items() if each} == {}
     assert 100 < len(silent) < 300
-
-
-def test_a_route_has_the_prefixes_that_the_ingress_proxy_matches() -> None:
-    every = [
-        Route(host="a.example", path=path, path_match=match, subpaths_only=below)
-        for path, match, below in product(PATHS, PathMatch, (False, True))
-    ]
-
-    assert [each.prefixes for each in every] == list(map(hosts.route_prefixes, every))
