@@ -138,7 +138,7 @@ def commands(parser, path=()):
 READS = """
 ls inspect ps services history traffic logs status cat violations test wait ca images info top usage
 events audit convert config completion backup-verify tasks profile memory problems snapshots
-can quotas
+can quotas outage
 """
 """The last words of the commands that change nothing."""
 WITHOUT_DRY_RUN = {
