@@ -44,7 +44,7 @@ class Keepalive:
 USERS = Keepalive(after=timedelta(seconds=10), timeout=timedelta(seconds=10))
 """The settings for users, who may be on a high-latency network."""
 MANAGERS = Keepalive(after=timedelta(seconds=5), timeout=timedelta(seconds=3))
-"""The settings between managers, which are at most a few milliseconds apart."""
+"""The settings between managers."""
 NODES = Keepalive(after=timedelta(seconds=10), timeout=timedelta(seconds=20))
 """The settings for workers and for managers' listeners. Worker sessions also have heartbeats."""
 PEERS = Keepalive(after=timedelta(seconds=5), timeout=timedelta(seconds=5))

@@ -61,6 +61,14 @@ def test_a_write_at_one_site_is_read_at_the_others() -> None:
             assert client.get_config(name).spec.name == name
 
 
+def test_every_manager_answers_the_leader_in_time() -> None:
+    with sites.client_at(*CLUSTER.hosts) as client:
+        views = [client.get_cluster(members=True) for _ in range(20)]
+
+    answered = [each.member.answered for view in views for each in view.managers]
+    assert answered.count(False) <= 1  # A lost SYN can still cost more than the timeout.
+
+
 def test_the_largest_writes_cause_no_election() -> None:
     before = sites.term()
 

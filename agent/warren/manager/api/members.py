@@ -5,8 +5,9 @@ with a short timeout. A manager that does not respond is shown with what the lea
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
+from functools import partial
 
 from warren.api import convert, warren_pb2
 from warren.manager.authorization import ApiCaller
@@ -17,7 +18,9 @@ from warren.model.views import MemberView
 from warren.store.log import LogMetrics
 
 QUERY_TIMEOUT = 0.5
-"""The time in seconds that other managers have to respond."""
+"""The time in seconds that a manager has to respond if the log has no contact with it."""
+REACHABLE_TIMEOUT = 2.0
+"""The time for any other manager. Connecting to one at another site takes several round trips."""
 
 QueryMember = Callable[[ManagerAddress], Awaitable[MemberView]]
 
@@ -43,19 +46,14 @@ class MembersApi:
 
 
 async def members_of(context: ManagerContext, query: QueryMember) -> Mapping[str, MemberView]:
-    """Returns the status that each manager reports, keyed by node ID."""
+    """Returns the leader's view of each manager merged with its own report, keyed by node ID."""
     metrics = await context.store.metrics()
     locked = context.keyring.is_locked(context.store.state.secret_keys)
-    return await all_members(metrics, context.managers(), query, locked=locked)
-
-
-async def all_members(
-    metrics: LogMetrics, managers: Iterable[ManagerAddress], query: QueryMember, *, locked: bool
-) -> Mapping[str, MemberView]:
-    """Returns the leader's view of each manager merged with its own report, keyed by node ID."""
     known = {view.node_id: view for view in views(metrics, locked=locked)}
-    others = [m for m in managers if m.node_id in known and m.node_id != metrics.node_id]
-    responses = await asyncio.gather(*(_query(query, manager) for manager in others))
+    others = [m for m in context.managers() if m.node_id in known and m.node_id != metrics.node_id]
+    reachable = context.reachable()
+    timeouts = (REACHABLE_TIMEOUT if m.node_id in reachable else QUERY_TIMEOUT for m in others)
+    responses = await asyncio.gather(*map(partial(_query, query), others, timeouts))
     for manager, response in zip(others, responses, strict=True):
         if response is not None:
             seen = known[manager.node_id]
@@ -104,9 +102,9 @@ def own_view(metrics: LogMetrics, *, locked: bool) -> MemberView:
     )
 
 
-async def _query(query: QueryMember, manager: ManagerAddress) -> MemberView | None:
+async def _query(query: QueryMember, manager: ManagerAddress, timeout: float) -> MemberView | None:
     try:
-        async with asyncio.timeout(QUERY_TIMEOUT):
+        async with asyncio.timeout(timeout):
             return await query(manager)
     except (WarrenError, TimeoutError):
         return None
