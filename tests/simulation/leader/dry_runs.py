@@ -38,6 +38,8 @@ class DryRun(Observer):
         self._name = step.get("name") or step.get("service", {}).get("name", "")
         self.command, self._lines = _plan(cluster, actions, step)
         self._effects: Counter[Effect] = Counter()
+        self._waited: set[str] = set()
+        """The tasks that waited for room. The order in which old tasks exit decides their nodes."""
         self._has_ended = False
         # A decision that is cut short places its tasks in another order than a plan does.
         self._is_disturbed = cluster.scenario.is_limited or _is_in_progress(
@@ -61,6 +63,7 @@ class DryRun(Observer):
             self._is_disturbed |= task.status.failures > (was.status.failures if was else 0)
             if was is None or not was.node_id:
                 self._effects["start", task.name, task.node_id] += 1
+                self._waited |= {task.name} if was is not None else set()
             elif was.wanted and not task.wanted:
                 self._effects["stop", task.name, task.node_id] += 1
 
@@ -102,7 +105,9 @@ class DryRun(Observer):
                 if effect[0] == "stop" or effect[1].partition(".")[0] in services
             }
         )
-        if planned != real:
+        if planned != real and _without_slots(planned, self._waited) != _without_slots(
+            real, self._waited
+        ):
             missing, unplanned = sorted(planned - real), sorted(real - planned)
             yield "\n".join((f"missing {missing}, unplanned {unplanned}", *self._lines))
 
@@ -117,6 +122,14 @@ class DryRun(Observer):
             yield "start", name, node
         if move["action"] != "+task":
             yield "stop", name, move["old"] or node
+
+
+def _without_slots(effects: Counter[Effect], waited: set[str]) -> Counter[Effect]:
+    """Names only the service in the starts of these tasks, which may swap their nodes."""
+    return Counter(
+        (verb, name.partition(".")[0] if verb == "start" and name in waited else name, node)
+        for verb, name, node in effects.elements()
+    )
 
 
 def _is_in_progress(state: ClusterState, name: str) -> bool:

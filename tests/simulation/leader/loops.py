@@ -258,5 +258,11 @@ class LeaderLoops:
     def no_step_up_without_load(self, service: Service, step: ScalingStep) -> Iterator[str]:
         load, since = self._cluster.loads.get(service.spec.name, (0, None))
         is_idle = not load and (since is None or step.at - since > _LOAD_FADES_WITHIN)
+        if (rollout := service.rollout) and step.at - (
+            rollout.ended_at or step.at
+        ) < _LOAD_FADES_WITHIN:
+            # What an idle task of a larger revision uses is real load for the smaller one.
+            sizes = (each.template.resources.reservations.cpus for each in service.revisions)
+            is_idle &= max(sizes) <= service.spec.resources.reservations.cpus
         if is_idle and step.to_replicas > step.from_replicas:
             yield f"{service.spec.name} has no load, but is scaled to {step.to_replicas}"

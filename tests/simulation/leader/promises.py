@@ -5,7 +5,7 @@ which rollouts have had their dependencies met. It derives that from the log alo
 """
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from warren.core.placement import dependencies, filters, loads
@@ -184,8 +184,9 @@ class PromiseObserver(Observer):
                 live = {t.slot for t in after.tasks_of(name) if not t.status.state.terminal}
                 slots = range(was.spec.replicas + 1 if was else 1, service.spec.replicas + 1)
                 self._added |= {(name, slot) for slot in slots if slot not in live}
+        states = before, _without_new_runs(change), after
         for service in after.rolling().values():
-            if any(not dependencies.waiting_reason(each, service.spec) for each in (before, after)):
+            if any(not dependencies.waiting_reason(each, service.spec) for each in states):
                 self._cleared.add(service.rollouts[-1].id)
         if before.services is not after.services or before.nodes is not after.nodes:
             self._vacancies = {
@@ -312,3 +313,13 @@ def _fits(state: ClusterState, service: Service, template: TaskTemplate, node_id
     ]
     usage = filters.node_infos(state, (name,), stopping=False)
     return any(each.node.id == node_id and filters.passes_all(needs, each) for each in usage)
+
+
+def _without_new_runs(change: Change) -> ClusterState:
+    """Returns the state in the middle of an entry that ends one run of a job and starts another."""
+    services = dict(change.after.services)
+    for name, was, job in maps.changes(change.before.services, change.after.services):
+        if was is not None and job is not None and job.last_run > was.last_run:
+            runs = tuple(run for run in job.runs if run.number <= was.last_run)
+            services[name] = replace(job, runs=runs)
+    return replace(change.after, services=services)
