@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from warren.core.placement import dependencies, filters, loads
+from warren.core.placement import dependencies, filters, loads, reservations
 from warren.core.placement.slots import has_ended_permanently
 from warren.model import containers, slot_templates
 from warren.model.nodes import NodeState
@@ -159,6 +159,8 @@ class PromiseObserver(Observer):
             rollout = service.rollout if service is not None else None
             if was is None or rollout is None or rollout == was.rollout:
                 continue
+            if rollout.ending and service.stopped:  # It has no task to wait for.
+                self._was_ready.add((name, was.created_at, rollout.to_revision))
             self._cluster.counts[f"{rollout.policy.strategy.value} {rollout.state.value}"] += 1
             is_known = (name, was.created_at, rollout.to_revision) in self._was_ready
             has_slots = safety.slots_of(change.before, was) and safety.slots_of(change.after, was)
@@ -273,7 +275,10 @@ def serving_set_is_placed_first(change: Change, placed: list[Task]) -> Iterator[
                 is_alike = needs == filters.filters_for(
                     task.service, task.template, (), change.before
                 )
-                if is_alike and other.node == task.node:
+                has_room = (
+                    reservations.slot_key(other) in reservations.for_state(change.after).by_slot
+                )
+                if is_alike and other.node == task.node and not has_room:
                     yield f"{task.id} is placed, but {other.id} of the serving set is pending"
 
 

@@ -8,7 +8,7 @@ fits on no node stays PENDING with a reason. The reason is proposed only when it
 loop that writes on every pass would never become idle.
 
 When a cluster starts after a restore or a full shutdown, scheduling waits briefly for the other
-nodes. Otherwise the first node would get every task.
+nodes, except for tasks with a reservation. Otherwise the first node would get every task.
 """
 
 import sys
@@ -89,12 +89,14 @@ def steps(
         return Decision()
     yield
     settled_at = _startup_deadline(state.nodes.values(), now)
-    if settled_at is not None:
+    held = yield from reservations.steps(state)
+    reserved = _reserved_nodes(held, pending)
+    if settled_at is not None and not reserved:
         reasons = islice(_set_reason(pending, STARTUP_MESSAGE), min(limit, len(pending)))
         return Decision(commands=tuple(reasons), wake_at=settled_at)
+    pending = pending if settled_at is None else [t for t in pending if t.id in reserved]
     nodes = filters.node_infos(state, _related_services(state, pending))
-    held = yield from reservations.steps(state)
-    waiting, reserved = preemption.hold(state, nodes), _reserved_nodes(held, pending)
+    waiting = preemption.hold(state, nodes)
     needs, gate = _RequirementsCache(state, nodes), dependencies.StartGate(state)
     commands: list[Command] = []
     unplaced: list[Task] = []
@@ -125,7 +127,8 @@ def steps(
         else:
             unplaced.append(task)
     rest = yield from _handle_unplaced(preemption.Preemptor(state, now), unplaced, needs, limit)
-    return replace(rest, commands=(*commands, *rest.commands))
+    wake_at = earliest((rest.wake_at, settled_at))
+    return replace(rest, commands=(*commands, *rest.commands), wake_at=wake_at)
 
 
 def service_ranks(state: ClusterState, names: Collection[str]) -> Mapping[str, tuple[int, int]]:
