@@ -71,7 +71,9 @@ class Change:
         found: dict[ObjectKey, tuple[str, ...]] = {}
         for outage, effect in shown[:_WARNINGS_MAX]:
             key = by_subject.get(effect.subject, self.keys[0])
-            line = f"{_PREFIX}after this change, {planner.describe(outage, effect)}"
+            # The clauses after the first can name the services of other stacks.
+            cause = planner.describe(outage, effect).partition("; ")[0]
+            line = f"{_PREFIX}after this change, {cause}"
             found[key] = (*found.get(key, ()), line)
         if rest := len(new) - len(shown[:_WARNINGS_MAX]):
             line = f"after this change, an outage harms {names.count(rest, 'other object')}"

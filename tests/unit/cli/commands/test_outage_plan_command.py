@@ -138,3 +138,17 @@ def test_a_limited_credential_learns_no_other_names(warren, apply, guarded, mana
     assert "an outage harms 1 other object" in shown
     assert "web" not in shown
     assert "concerns the whole cluster" in warren("plan", "outage", "--context", "team").err
+
+
+def test_a_limited_credential_does_not_learn_who_depends_on_it(
+    warren, apply, guarded, manager, config_dir
+):
+    warren("stack", "configure", "shop")
+    own = {"name": "shop-a", "stack": "shop", "image": "a:1"}
+    apply(own, {"name": "payroll", "image": "p:1", "depends_on": ["shop-a"]})
+    with connect() as operator:
+        context_for(manager, operator, config_dir, "team", AccessRole.DEPLOYER, "shop")
+
+    shown = apply(own | {"placement": DB["placement"]}, options=["--dry-run", "--context", "team"])
+
+    assert ("service shop-a is down" in shown, "payroll" in shown) == (True, False)
