@@ -38,7 +38,7 @@ GetAdmissionPolicy ListAdmissionPolicies GetCustomResourceDefinition ListCustomR
 GetCustomResource ListCustomResources ApplyCustomResource DeleteCustomResource WatchCustomResources
 SetCustomResourceStatus FinishCustomResourceDeletion GetRanking ListRankings ApplyRanking
 DeleteRanking GetPeering ListPeerings ApplyImport DeleteImport GetSecretKeys ListImages MeasureMesh
-GetStore ListJoinTokens ListAccesses OrderCertificates ReadAudit
+GetStore ListJoinTokens ListAccesses OrderCertificates ReadAudit PlanOutage
 """
 """The methods of a deployer that a credential with stacks cannot call at all."""
 TEXT_FIELDS = ("reason", "key", "holder", "job", "page_token", "csr", "user", "container")

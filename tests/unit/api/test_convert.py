@@ -12,7 +12,7 @@ from typing import Any, Union, get_args, get_origin, get_type_hints
 
 import pytest
 from google.protobuf.descriptor import Descriptor, FieldDescriptor
-from hypothesis import given, settings
+from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from warren.api import convert, warren_pb2
 from warren.model import (
@@ -217,10 +217,11 @@ _SCALARS: dict[Any, st.SearchStrategy[Any]] = {
     ),
     timedelta: st.timedeltas(timedelta(days=-1000), timedelta(days=1000)),
 }
+LARGE_VALUES = (HealthCheck.too_slow, HealthCheck.data_too_large)  # A whole state is one value.
 
 
 @pytest.mark.usefixtures("_whole_schema")
-@settings(max_examples=15, deadline=None)
+@settings(max_examples=15, deadline=None, suppress_health_check=LARGE_VALUES)
 @pytest.mark.parametrize("kind", WIRE_KINDS, ids=lambda kind: str(kind.__name__))
 @given(data=st.data())
 def test_every_value_survives_the_wire(kind: Any, data: st.DataObject) -> None:
