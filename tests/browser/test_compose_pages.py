@@ -39,7 +39,7 @@ async def test_the_menu_has_the_used_features_and_can_show_all(chrome: Browser, 
     async with signed_in(chrome, site, "/") as opened:
         page, entries = opened.page, menu(opened.page).get_by_role("link")
         used = ["Overview", "Services", "Stacks", "Tasks", "Logs", "Routes", "Certificates"]
-        used += ["Volumes", "Secrets", "Images", "Nodes", "Control plane", "Events"]
+        used += ["Volumes", "Secrets", "Images", "Nodes", "Outage plan", "Control plane", "Events"]
         used += ["Audit trail", "Access", "Security check"]
         await expect(entries).to_have_text(used)
 
