@@ -98,7 +98,7 @@ def apply(options: Options, client: "Client", settings: dict[str, Any], version:
 def drop_empty(value: Any) -> Any:
     """Drops empty entries from a list or mapping, so that an empty value clears the setting."""
     if isinstance(value, list):
-        return [part for each in value for part in each.replace(",", " ").split()]
+        return common.split_names(value)
     if isinstance(value, dict):
         return {key: text for key, text in value.items() if text}
     return value

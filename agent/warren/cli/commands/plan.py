@@ -52,11 +52,11 @@ def outage(options: Options) -> int:
     never_fails = options.fail_on == "never"
     with common.client(options) as client:
         plan = client.plan_outage(
-            _split(options.nodes),
+            common.split_names(options.nodes) or (),
             label=options.label,
             each=options.each,
             fail_on=Impact.DOWN if never_fails else Impact(options.fail_on),
-            ignore=_split(options.ignore),
+            ignore=common.split_names(options.ignore) or (),
         )
     for warning in plan.warnings:
         common.print_stderr(f"warning: {warning}")
@@ -65,10 +65,6 @@ def outage(options: Options) -> int:
     else:
         common.show_data(options, outage_reports.report(plan))
     return FAILURE_EXIT_CODE if plan.failure and not never_fails else 0
-
-
-def _split(values: list[str]) -> list[str]:
-    return [part for each in values for part in each.replace(",", " ").split()]
 
 
 def _print_plan(plan: OutagePlan) -> None:

@@ -53,6 +53,11 @@ def is_reporting(node: Node) -> bool:
     return node.status.state is NodeState.READY and node.status.silent_since is None
 
 
+def has_working_ingress(node: Node) -> bool:
+    """Returns True unless the node reports that its ingress proxy is failing."""
+    return Subsystem.INGRESS not in subsystems_in(ConditionState.FAILING, node.conditions)
+
+
 def handovers(node: Node, nodes: Iterable[Node]) -> Iterator[tuple[str, bool]]:
     """Yields each address that the node holds, and whether it leaves if the node is drained."""
     held = [each.address for each in node.description.floating_addresses if each.held]
@@ -67,7 +72,7 @@ def _usable(node: Node) -> Iterator[FloatingAddress]:
         is_member(node)
         and is_reporting(node)
         and node.spec.availability is not Availability.DRAIN
-        and Subsystem.INGRESS not in subsystems_in(ConditionState.FAILING, node.conditions)
+        and has_working_ingress(node)
     ):
         reported = node.description.floating_addresses
         yield from (each for each in reported if not (each.problem or each.isolated))

@@ -18,7 +18,6 @@ from warren.core.outage_plans import simulation
 from warren.core.outage_plans.domains import listed
 from warren.core.placement import eligibility, filters, loads, slots
 from warren.model import units
-from warren.model.conditions import ConditionState, Subsystem, subsystems_in
 from warren.model.nodes import Node
 from warren.model.outage_plans import Impact, OutageEffect
 from warren.model.services import Service, TaskTemplate
@@ -176,7 +175,8 @@ class EffectFinder:
         if "ingress" not in self.parts or not gone:
             return
         effect = partial(OutageEffect, kind="ingress")
-        if not (left := [node for node in self._edges if node.id not in lost and _serves(node)]):
+        working = filter(floating_addresses.has_working_ingress, self._edges)
+        if not (left := [node for node in working if node.id not in lost]):
             message = "no working ingress node remains, so no route is reachable"
             remedy = f"add a host to warren_edges, {_SPREAD}"
             yield effect(impact=Impact.DOWN, message=message, remedy=remedy)
@@ -333,10 +333,6 @@ def _volume_cause(after: ClusterState, template: TaskTemplate) -> tuple[str, str
         remedy = "replicate its data with a stateful service, or restore the volume elsewhere"
         return f"volume {each.volume} is on {each.node_name}", remedy
     return None
-
-
-def _serves(node: Node) -> bool:
-    return Subsystem.INGRESS not in subsystems_in(ConditionState.FAILING, node.conditions)
 
 
 def _names(nodes: Sequence[Node], conjunction: str = "and") -> str:

@@ -1,6 +1,6 @@
 """Runs the leader's controllers on a copy of the state, until they have nothing left to do.
 
-The real `Reconciliation` makes every decision. This module only stands in for the workers: a task
+The real `Reconciliation` makes every decision. This module only simulates the workers: a task
 that is placed becomes ready, a run succeeds, and a stopped task ends. A task that is failing
 stays as it is, and so does one whose pushed image no live node can provide. No time passes.
 """

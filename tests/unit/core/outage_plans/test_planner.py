@@ -2,11 +2,12 @@
 
 from dataclasses import replace
 from datetime import timedelta
+from unittest import mock
 
 import pytest
 from warren.core.base import decisions
 from warren.core.outage_plans import domains, simulation
-from warren.core.outage_plans.effects import ControlPlane
+from warren.core.outage_plans.effects import ControlPlane, EffectFinder
 from warren.core.outage_plans.planner import OutagePlanner
 from warren.model import manifest
 from warren.model.backups import BackupPolicy, BackupRun, BackupStatus, Snapshot
@@ -232,6 +233,21 @@ def test_the_ingress_and_its_address_need_a_node_that_can_take_over(edges, expec
     found = effects(a_cluster(nodes=edges, routes=[ROUTE]), "w1")
 
     assert [line.partition(":")[0] for line in found] == expected
+
+
+def test_the_peerings_need_one_border_node():
+    borders = [replace(each, spec=replace(each.spec, border=True)) for each in (W1, W2)]
+    state = replace(a_cluster(nodes=(*borders, W3)), peerings={"east": mock.Mock()})
+
+    found = (
+        list(EffectFinder(state, ControlPlane(), NOW).of_nodes(lost))
+        for lost in (["w1"], ["w1", "w2"])
+    )
+
+    assert [[each.message for each in effects] for effects in found] == [
+        [],
+        ["no border node remains to connect east"],
+    ]
 
 
 def test_the_verdict_follows_the_threshold_and_leaves_out_what_is_ignored():
