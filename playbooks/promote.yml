@@ -11,6 +11,7 @@
 #                         the latest rollout)
 #   promote_step          promote only from this canary step; if the rollout is past it, nothing changes
 #   promote_full          promote through all remaining steps (default: false)
+#   promote_weight        hold a canary at this percentage of the traffic instead of advancing it
 #   promote_wait          wait for the result (default: true)
 #   promote_wait_timeout  seconds to wait before failing (default: 600)
 #   warren_context        context to connect with (default: WARREN_ENDPOINTS or WARREN_CONTEXT, then the
@@ -22,7 +23,7 @@
     ansible_connection: warren.core.control_node
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     promote_answers: >-
-      {{ lookup('warren.core.answers', promote_full=false, promote_wait=true,
+      {{ lookup('warren.core.answers', promote_full=false, promote_weight='', promote_wait=true,
                 promote_wait_timeout=600) }}
   tasks:
     - name: Promote the rollout
@@ -32,6 +33,7 @@
         state: promoted
         step: "{{ promote_step | default(omit, true) }}"
         full: "{{ promote_answers.promote_full }}"
+        weight: "{{ promote_answers.promote_weight | string | default(omit, true) }}"
         wait: "{{ promote_answers.promote_wait }}"
         wait_timeout: "{{ promote_answers.promote_wait_timeout }}"
         context: "{{ lookup('warren.core.context_name') | default(omit, true) }}"

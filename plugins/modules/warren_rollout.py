@@ -49,6 +49,13 @@ options:
     description: Whether to promote through all remaining steps. Only valid with O(state=promoted).
     type: bool
     default: false
+  weight:
+    description:
+      - Percentage of the traffic, from 0 to 100, at which to hold a canary instead of advancing it.
+        It can be higher or lower than the current share, and lasts until the next promotion.
+      - Only valid with O(state=promoted), and without O(step) and O(full).
+    type: int
+    version_added: 0.4.0
   revision:
     description:
       - Retained revision to roll back to. Defaults to the previous good revision. If omitted and
@@ -76,7 +83,8 @@ attributes:
   idempotent:
     support: partial
     details:
-      - Each promotion advances a canary by one manual step, unless O(step) or O(full) is set.
+      - Each promotion advances a canary by one manual step, unless O(step), O(full) or O(weight)
+        is set.
 seealso:
   - module: warren.core.warren_service
   - module: warren.core.warren_rollout_info
@@ -88,6 +96,12 @@ EXAMPLES = r"""
     service: web
     state: promoted
     step: 1
+
+- name: Send a quarter of the traffic to the canary of web until it is promoted
+  warren.core.warren_rollout:
+    service: web
+    state: promoted
+    weight: 25
 
 - name: Wait for a rollout that an earlier job started
   warren.core.warren_rollout:
@@ -195,6 +209,11 @@ rollout:
         receives traffic.
       type: int
       returned: always
+    held_weight:
+      description: The percentage that O(weight) has set. Null if the canary follows its steps.
+      type: int
+      returned: always
+      version_added: 0.4.0
     pinned:
       description:
         The sources that O(warren.core.warren_service#module:update.pin) currently routes to the new
@@ -307,6 +326,7 @@ STATES = ("promoted", "paused", "resumed", "aborted", "rolled_back", "attached")
 ONLY_WITH = {
     "step": ("promoted",),
     "full": ("promoted",),
+    "weight": ("promoted",),
     "revision": ("rolled_back",),
     "reason": ("aborted", "rolled_back"),
 }
@@ -321,12 +341,13 @@ def main() -> None:
             "state": {"type": "str", "choices": list(STATES), "default": "attached"},
             "step": {"type": "int"},
             "full": {"type": "bool", "default": False},
+            "weight": {"type": "int"},
             "revision": {"type": "int"},
             "reason": {"type": "str"},
             **WAIT_ARGUMENTS,
         }
     )
-    module.require_state(ONLY_WITH)
+    module.require_state(ONLY_WITH, even_zero=("weight",))
     run(module, lambda: execute(module))
 
 

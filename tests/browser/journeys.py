@@ -15,6 +15,16 @@ async def promote(page: Page, base: str, service: str, shares: tuple[int, ...]) 
     await expect(page.locator(".headline")).to_contain_text("complete")
 
 
+async def set_share(page: Page, base: str, service: str, share: int) -> None:
+    """Sets the share of a running canary, and waits until the page shows it."""
+    await page.goto(f"{base}/services/{service}/rollout")
+    await page.get_by_role("button", name="Set share").click()
+    await page.get_by_label("Percent of the traffic").fill(str(share))
+    await page.get_by_role("dialog").get_by_role("button", name="Set share").click()
+    await expect(page.locator(".shares .new")).to_have_text(f"{share} % new")
+    await expect(page.locator(".headline")).to_contain_text(f"held at {share} %")
+
+
 async def follow_logs(page: Page, base: str, service: str) -> None:
     """Opens a service's log, waits for new lines, and then filters by one task."""
     await page.goto(f"{base}/services/{service}")

@@ -350,7 +350,9 @@ async def test_a_canary_is_watched_and_promoted(chrome: Browser, site: Site) -> 
     async with tab(chrome, await sign_in(site)) as opened:
         await expect(opened.page.locator("header .name")).to_have_text("root")
 
-        await journeys.promote(opened.page, site.base, "web", (10, 50))
+        await journeys.set_share(opened.page, site.base, "web", 0)
+        await journeys.set_share(opened.page, site.base, "web", 30)
+        await journeys.promote(opened.page, site.base, "web", (30, 50))
 
         assert site.manager.context.store.state.services["web"].live_rollout is None
         assert opened.complaints == []

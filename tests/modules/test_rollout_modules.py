@@ -181,6 +181,26 @@ def test_a_canary_is_promoted_through_all_its_steps(call: Call, manager: InMemor
     assert (done["changed"], done["rollout"]["state"]) == (True, "complete")
 
 
+def test_the_weight_of_a_canary_is_set_once(call: Call, manager: InMemoryManager) -> None:
+    web(manager, CANARY, "web:1", "web:2")
+
+    *results, misplaced = call(
+        act("promoted", weight=70),
+        act("promoted", weight=70),
+        act("paused"),
+        act("promoted", weight=0),
+        act("paused", weight=0),
+    ).results
+
+    assert [(r["changed"], r["rollout"]["state"], r["rollout"]["weight"]) for r in results] == [
+        (True, "waiting", 70),
+        (False, "waiting", 70),
+        (True, "paused", 70),
+        (True, "paused", 0),
+    ]
+    assert misplaced["msg"] == "weight: only valid with state: promoted"
+
+
 def test_a_rollout_is_paused_and_resumed(call: Call, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 

@@ -49,6 +49,7 @@ FIELDS_SINCE: Mapping[tuple[str, str], int] = {
     ("IssueOperatorCertificateRequest", "stacks"): 7,
     ("CreateTokenRequest", "not_after"): 7,
     ("IssueOperatorCertificateRequest", "not_after"): 7,
+    ("RolloutActRequest", "weight"): 7,
     **{
         (name, "fail_on"): 7
         for name, message in warren_pb2.DESCRIPTOR.message_types_by_name.items()
@@ -108,7 +109,9 @@ def unwrapped(request: Any) -> Any:
 
 def _newer_parts(message: Any, version: int, path: str = "") -> Iterator[_Newer]:
     for field, value in message.ListFields():
-        if value and FIELDS_SINCE.get((message.DESCRIPTOR.name, field.name), 1) > version:
+        since = FIELDS_SINCE.get((message.DESCRIPTOR.name, field.name), 1)
+        # An optional flag that is off asks for nothing, unlike an optional number that is 0.
+        if value is not False and since > version:
             yield _Newer(f"{path}.{field.name}".removeprefix("."))
         schema = field.message_type or field.enum_type
         if schema and schema.file is warren_pb2.DESCRIPTOR and not isinstance(value, Mapping):

@@ -4510,6 +4510,7 @@ class Rollout(_message.Message):
     JOB_FAILURES_FIELD_NUMBER: _builtins.int
     POLICY_OVERRIDDEN_FIELD_NUMBER: _builtins.int
     LOST_PROXY_FIELD_NUMBER: _builtins.int
+    HELD_WEIGHT_FIELD_NUMBER: _builtins.int
     id: _builtins.str
     from_revision: _builtins.int
     to_revision: _builtins.int
@@ -4530,6 +4531,7 @@ class Rollout(_message.Message):
     job_failures: _builtins.int
     policy_overridden: _builtins.bool
     lost_proxy: _builtins.bool
+    held_weight: _builtins.int
     @_builtins.property
     def policy(self) -> Global___UpdatePolicy: ...
     @_builtins.property
@@ -4583,13 +4585,16 @@ class Rollout(_message.Message):
         job_failures: _builtins.int = ...,
         policy_overridden: _builtins.bool = ...,
         lost_proxy: _builtins.bool = ...,
+        held_weight: _builtins.int | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "ended_at", b"ended_at", "next_at", b"next_at", "policy", b"policy", "progress_at", b"progress_at", "ready_at", b"ready_at", "resumed_at", b"resumed_at", "started_at", b"started_at", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_held_weight", b"_held_weight", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "ended_at", b"ended_at", "held_weight", b"held_weight", "next_at", b"next_at", "policy", b"policy", "progress_at", b"progress_at", "ready_at", b"ready_at", "resumed_at", b"resumed_at", "started_at", b"started_at", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "analyses", b"analyses", "batch", b"batch", "batches", b"batches", "ended_at", b"ended_at", "failed", b"failed", "from_revision", b"from_revision", "id", b"id", "job_failures", b"job_failures", "job_run", b"job_run", "lost_proxy", b"lost_proxy", "next_at", b"next_at", "phase", b"phase", "policy", b"policy", "policy_overridden", b"policy_overridden", "prepared", b"prepared", "progress_at", b"progress_at", "ready_at", b"ready_at", "reason", b"reason", "resumed_at", b"resumed_at", "rollback", b"rollback", "slots_before", b"slots_before", "started_at", b"started_at", "started_because", b"started_because", "started_by", b"started_by", "state", b"state", "step", b"step", "to_revision", b"to_revision", "version", b"version", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at", "_held_weight", b"_held_weight", "_next_at", b"_next_at", "_ready_at", b"_ready_at", "_resumed_at", b"_resumed_at", "_weight", b"_weight", "_weight_at", b"_weight_at", "analyses", b"analyses", "batch", b"batch", "batches", b"batches", "ended_at", b"ended_at", "failed", b"failed", "from_revision", b"from_revision", "held_weight", b"held_weight", "id", b"id", "job_failures", b"job_failures", "job_run", b"job_run", "lost_proxy", b"lost_proxy", "next_at", b"next_at", "phase", b"phase", "policy", b"policy", "policy_overridden", b"policy_overridden", "prepared", b"prepared", "progress_at", b"progress_at", "ready_at", b"ready_at", "reason", b"reason", "resumed_at", b"resumed_at", "rollback", b"rollback", "slots_before", b"slots_before", "started_at", b"started_at", "started_because", b"started_because", "started_by", b"started_by", "state", b"state", "step", b"step", "to_revision", b"to_revision", "version", b"version", "weight", b"weight", "weight_at", b"weight_at"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__ended_at: _TypeAlias = _typing.Literal["ended_at"]  # noqa: Y015
     _WhichOneofArgType__ended_at: _TypeAlias = _typing.Literal["_ended_at", b"_ended_at"]  # noqa: Y015
+    _WhichOneofReturnType__held_weight: _TypeAlias = _typing.Literal["held_weight"]  # noqa: Y015
+    _WhichOneofArgType__held_weight: _TypeAlias = _typing.Literal["_held_weight", b"_held_weight"]  # noqa: Y015
     _WhichOneofReturnType__next_at: _TypeAlias = _typing.Literal["next_at"]  # noqa: Y015
     _WhichOneofArgType__next_at: _TypeAlias = _typing.Literal["_next_at", b"_next_at"]  # noqa: Y015
     _WhichOneofReturnType__ready_at: _TypeAlias = _typing.Literal["ready_at"]  # noqa: Y015
@@ -4602,6 +4607,8 @@ class Rollout(_message.Message):
     _WhichOneofArgType__weight_at: _TypeAlias = _typing.Literal["_weight_at", b"_weight_at"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__ended_at) -> _WhichOneofReturnType__ended_at | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__held_weight) -> _WhichOneofReturnType__held_weight | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__next_at) -> _WhichOneofReturnType__next_at | None: ...
     @_typing.overload
@@ -17644,6 +17651,7 @@ class RolloutActRequest(_message.Message):
     FULL_FIELD_NUMBER: _builtins.int
     REVISION_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
+    WEIGHT_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     FAIL_ON_FIELD_NUMBER: _builtins.int
     service: _builtins.str
@@ -17653,6 +17661,8 @@ class RolloutActRequest(_message.Message):
     full: _builtins.bool
     revision: _builtins.int
     reason: _builtins.str
+    weight: _builtins.int
+    """PromoteRollout: holds a canary at this percentage instead."""
     expected_version: _builtins.int
     """The version of the service."""
     @_builtins.property
@@ -17667,14 +17677,17 @@ class RolloutActRequest(_message.Message):
         full: _builtins.bool = ...,
         revision: _builtins.int = ...,
         reason: _builtins.str = ...,
+        weight: _builtins.int | None = ...,
         expected_version: _builtins.int = ...,
         fail_on: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_weight", b"_weight", "weight", b"weight"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "full", b"full", "reason", b"reason", "revision", b"revision", "rollout", b"rollout", "service", b"service", "step", b"step"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_weight", b"_weight", "dry_run", b"dry_run", "expected_version", b"expected_version", "fail_on", b"fail_on", "full", b"full", "reason", b"reason", "revision", b"revision", "rollout", b"rollout", "service", b"service", "step", b"step", "weight", b"weight"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__weight: _TypeAlias = _typing.Literal["weight"]  # noqa: Y015
+    _WhichOneofArgType__weight: _TypeAlias = _typing.Literal["_weight", b"_weight"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__weight) -> _WhichOneofReturnType__weight | None: ...
 
 Global___RolloutActRequest: _TypeAlias = RolloutActRequest  # noqa: Y015
 

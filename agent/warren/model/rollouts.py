@@ -292,6 +292,8 @@ class Rollout:
     """The percentage of traffic for the new revision, or None if all tasks have equal weight."""
     weight_at: datetime | None = None
     """The time at which `weight` was set."""
+    held_weight: int | None = None
+    """The weight that a user has set in place of the CANARY step's, until the next promotion."""
     started_at: datetime
     started_by: str = ""
     started_because: str = ""

@@ -60,6 +60,7 @@ def rollout_record(value: Rollout) -> dict[str, Any]:
         "step": value.step,
         "steps": [manifest.to_dict(step) for step in value.policy.steps],
         "weight": value.weight,
+        "held_weight": value.held_weight,
         "pinned": list(value.pin.sources) if value.pin is not None else [],
         "pinned_clients": list(value.pin.clients) if value.pin is not None else [],
         "started_at": units.format_time(value.started_at),

@@ -14,7 +14,7 @@ from warren.model.accesses import Access
 from warren.model.audit import AuditLine, digest, time_text
 from warren.model.provenance import ObjectKey, ObjectKind
 from warren.model.records import changed_fields, replace
-from warren.model.rollouts import RolloutState
+from warren.model.rollouts import Rollout, RolloutState
 from warren.model.secrets import VersionedConfig, VersionedSecret
 from warren.model.services import Service
 from warren.state import commands as c
@@ -157,7 +157,7 @@ def _declared_object_change(
     name = _node_name(before, key.name) if key.kind is ObjectKind.NODE else key.name
     change: dict[str, object] = {"object": f"{key.kind.value} {name}".strip()}
     if isinstance(command, c.SetRollout):
-        return {**change, "did": f"rollout {_rollout_action(old, command.rollout.state)}"}
+        return {**change, "did": f"rollout {_rollout_action(old, command.rollout)}"}
     change["did"] = "changed" if old is not None else "created"
     if old is not None:
         change["fields"] = _changed_fields(old, new)
@@ -176,9 +176,11 @@ def _ranking_change(before: ClusterState, command: c.PutRanking) -> dict[str, ob
     return {"object": f"ranking {command.spec.name}", "did": "changed" if old else "created"}
 
 
-def _rollout_action(old: Any, state: RolloutState) -> str:
+def _rollout_action(old: Any, new: Rollout) -> str:
     """Returns the action that a user took on a rollout, derived from its old and new state."""
-    match state:
+    if new.held_weight not in (None, old.rollout and old.rollout.held_weight):
+        return f"held at {new.held_weight} %"
+    match new.state:
         case RolloutState.RUNNING | RolloutState.WAITING | RolloutState.COMPLETE:
             is_paused = old.rollout is not None and old.rollout.state is RolloutState.PAUSED
             return "resumed" if is_paused else "promoted"

@@ -283,6 +283,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (ClusterSpec, "protect_nodes"): 7,
     (ClusterSpec, "notifications"): 7,
     (Rollout, "lost_proxy"): 7,
+    (Rollout, "held_weight"): 7,
     **{(Cluster, name): 7 for name in ("former_peers", "restored_at", "backups")},
     (ClusterSpec, "state_backup"): 7,
     (ClusterSpec, "identity_providers"): 7,

@@ -43,7 +43,10 @@ def execute(module: WarrenModule) -> dict[str, Any]:
             "diff": _diff(before, acted),
         }
         view = acted.view
-        if params["wait"] and not module.check_mode and params["state"] != "paused":
+        stays_paused = view.rollout.state is RolloutState.PAUSED and (
+            params["state"] == "paused" or params["weight"] is not None
+        )
+        if params["wait"] and not module.check_mode and not stays_paused:
             try:
                 view = _wait(module, client, view)
             except rollouts.RolloutWaitFailed as error:
@@ -66,7 +69,7 @@ def _act(module: WarrenModule, client: Client, before: RolloutView) -> RolloutAc
         case "promoted":
             step, full = params["step"] or 0, params["full"]
             return client.promote_rollout(
-                service, rollout_id, step=step, full=full, dry_run=dry_run
+                service, rollout_id, step=step, full=full, weight=params["weight"], dry_run=dry_run
             )
         case "paused":
             return client.pause_rollout(service, rollout_id, dry_run=dry_run)
@@ -135,5 +138,6 @@ def _summary(view: RolloutView) -> dict[str, Any]:
         "state": rollout.state.value,
         "phase": rollout.phase.value,
         "step": rollout.step,
+        "held_weight": rollout.held_weight,
         "revision": rollout.target,
     }

@@ -114,10 +114,17 @@ class WarrenModule(AnsibleModule):
             return data
         return redact_data(data)
 
-    def require_state(self, states: Mapping[str, Sequence[str]]) -> None:
-        """Rejects options that are valid only with other values of `state`."""
+    def require_state(
+        self, states: Mapping[str, Sequence[str]], *, even_zero: Sequence[str] = ()
+    ) -> None:
+        """Rejects options that are valid only with other values of `state`.
+
+        A value of 0 counts as omitted, except for the options in `even_zero`.
+        """
         for option, allowed in states.items():
-            if self.params[option] and self.params["state"] not in allowed:
+            value = self.params[option]
+            is_given = value is not None if option in even_zero else value
+            if is_given and self.params["state"] not in allowed:
                 which = " or ".join(f"state: {state}" for state in allowed)
                 self.fail_json(
                     msg=f"{option}: only valid with {which}", error="InvalidInput", path=option

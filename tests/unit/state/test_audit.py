@@ -72,22 +72,23 @@ def test_a_line_says_who_changed_what_and_no_value() -> None:
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "did"),
+    ("before", "after", "held", "did"),
     [
-        (RolloutState.WAITING, RolloutState.RUNNING, "rollout promoted"),
-        (RolloutState.RUNNING, RolloutState.PAUSED, "rollout paused"),
-        (RolloutState.PAUSED, RolloutState.RUNNING, "rollout resumed"),
-        (RolloutState.WAITING, RolloutState.ROLLING_BACK, "rollout aborted"),
+        (RolloutState.WAITING, RolloutState.RUNNING, None, "rollout promoted"),
+        (RolloutState.RUNNING, RolloutState.PAUSED, None, "rollout paused"),
+        (RolloutState.PAUSED, RolloutState.RUNNING, None, "rollout resumed"),
+        (RolloutState.WAITING, RolloutState.ROLLING_BACK, None, "rollout aborted"),
+        (RolloutState.PAUSED, RolloutState.PAUSED, 0, "rollout held at 0 %"),
     ],
 )
 def test_a_rollout_is_audited_as_the_action_of_the_user(
-    before: RolloutState, after: RolloutState, did: str
+    before: RolloutState, after: RolloutState, held: int | None, did: str
 ) -> None:
     service = an_update("web", rollout={"state": before})
     assert service.rollout is not None
     act = c.SetRollout(
         service="web",
-        rollout=replace(service.rollout, state=after),
+        rollout=replace(service.rollout, state=after, held_weight=held),
         expected_version=service.rollout.version,
         now=NOON,
     )

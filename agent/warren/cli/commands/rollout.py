@@ -10,6 +10,7 @@ from warren.cli.common import Options, Subparsers
 from warren.cli.options import wait_options
 from warren.cli.output import listing, rollout_text
 from warren.cli.output.progress import LiveDisplay, ProgressLine
+from warren.model.rollouts import RolloutState
 from warren.model.views import RolloutActed, RolloutView
 
 if TYPE_CHECKING:
@@ -57,6 +58,12 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         help="only promote if the rollout is at this step",
     )
     parser.add_argument("--full", action="store_true", help="promote through all remaining steps")
+    parser.add_argument(
+        "--weight",
+        type=percentage,
+        metavar="PERCENT",
+        help="hold a canary at this share of the traffic until the next promotion",
+    )
     _add_action_options(parser)
 
     parser = common.add_command(commands, shared, "pause", "pause a rollout", pause)
@@ -95,6 +102,11 @@ def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
         "--reason", default="", metavar="TEXT", help="reason to record with the rollout"
     )
     _add_action_options(parser)
+
+
+def percentage(text: str) -> int:
+    """Parses `25` or `25%`."""
+    return int(text.removesuffix("%"))
 
 
 def _add_rollout_arguments(parser: argparse.ArgumentParser) -> None:
@@ -155,15 +167,18 @@ def status(options: Options) -> int:
 
 
 def promote(options: Options) -> int:
-    """Promotes a rollout that is waiting for promotion."""
+    """Promotes a rollout that is waiting for promotion, or sets the share of a canary."""
     with common.client(options) as client:
         response = client.promote_rollout(
             options.service,
             options.id,
             step=options.step,
             full=options.full,
+            weight=options.weight,
             dry_run=options.dry_run,
         )
+        if options.weight is not None and response.view.rollout.state is RolloutState.PAUSED:
+            return _print_result(options, response, response.view)
         return _wait_and_report(options, client, response)
 
 

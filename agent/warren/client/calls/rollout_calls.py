@@ -44,12 +44,13 @@ class RolloutCalls(RpcCalls):
         *,
         step: int = 0,
         full: bool = False,
+        weight: int | None = None,
         dry_run: bool = False,
     ) -> RolloutActed:
         """Promotes a rollout that is waiting for promotion.
 
         With `step`, nothing changes unless the rollout is at that step. `full` promotes it through
-        all remaining steps.
+        all remaining steps. `weight` instead holds a canary at that percentage of the traffic.
         """
         return self._rpc(
             "PromoteRollout",
@@ -58,6 +59,7 @@ class RolloutCalls(RpcCalls):
             rollout=rollout,
             step=step,
             full=full,
+            weight=weight,
             dry_run=dry_run,
         )
 

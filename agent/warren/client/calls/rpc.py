@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 from google.protobuf import duration_pb2, message_factory
 
 from warren.api import convert, warren_pb2
+from warren.model.errors import InvalidInput
 
 _T = TypeVar("_T")
 _METHODS = warren_pb2.DESCRIPTOR.services_by_name["Control"].methods_by_name
@@ -77,7 +78,21 @@ class RpcCalls:
 
 def _request(method: str, fields: Mapping[str, object]) -> Any:
     request_class = message_factory.GetMessageClass(_METHODS[method].input_type)
-    return request_class(**{name: _encode(value) for name, value in fields.items()})
+    try:
+        return request_class(**{name: _encode(value) for name, value in fields.items()})
+    except ValueError:
+        for name, number in fields.items():
+            if type(number) is int and not _fits(request_class, name, number):
+                raise InvalidInput(f"{number} is out of range", path=name) from None
+        raise
+
+
+def _fits(request_class: Any, name: str, number: int) -> bool:
+    try:
+        request_class(**{name: number})
+    except ValueError:
+        return False
+    return True
 
 
 def _encode(value: object) -> object:

@@ -1,4 +1,4 @@
-"""Implements the user actions on a rollout: promote, pause, resume and abort.
+"""Implements the user actions on a rollout: promote, set the weight, pause, resume and abort.
 
 The API calls these pure functions. Each returns the updated rollout, or the unchanged one if the
 action has already taken effect, and raises FailedPrecondition if the action is not allowed. A
@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from warren.core.rollouts import blue_green, canary, rollout
 from warren.core.rollouts.contexts import RolloutContext
-from warren.model.errors import FailedPrecondition, NotFound
+from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.model.rollouts import Rollout, RolloutPhase, RolloutState, Strategy
 from warren.model.services import Service
 
@@ -38,9 +38,7 @@ def promote(context: RolloutContext, *, step: int = 0, full: bool = False) -> Ro
         raise FailedPrecondition(f"{_subject(context)} is a rolling update and needs no promotion")
     if before.state is RolloutState.COMPLETE or (before.live and _is_past(before, step)):
         return before
-    _require_live(context)
-    if before.state is RolloutState.ROLLING_BACK:
-        raise FailedPrecondition(f"{_subject(context)} is rolling back: {before.reason}")
+    _require_forward(context)
     if before.state is RolloutState.PAUSED:
         raise FailedPrecondition(f"{_subject(context)} is paused: resume it first")
     if step > before.step:
@@ -67,6 +65,28 @@ def _is_past(before: Rollout, step: int) -> bool:
     if before.phase in (RolloutPhase.SWITCHED, RolloutPhase.REPLACE):
         return True
     return 0 < step < before.step
+
+
+def set_weight(context: RolloutContext, weight: int) -> Rollout:
+    """Holds a canary at this percentage of the traffic until it is promoted.
+
+    A paused canary may have failed, so its share can only be lowered.
+    """
+    if not 0 <= weight <= 100:
+        raise InvalidInput(f"must be between 0 and 100, not {weight}", path="weight")
+    before = _require_forward(context)
+    if before.policy.strategy is not Strategy.CANARY:
+        raise FailedPrecondition(f"{_subject(context)} is not a canary, so it has no weight to set")
+    if before.phase is not RolloutPhase.STEP:
+        raise FailedPrecondition(
+            f"{_subject(context)} has left its canary steps and is replacing the old tasks: "
+            "pause or abort it instead"
+        )
+    if weight == before.held_weight:
+        return before
+    if before.state is RolloutState.PAUSED and weight > (before.weight or 0):
+        raise FailedPrecondition(f"{_subject(context)} is paused: resume it to raise its weight")
+    return canary.hold(context, weight)
 
 
 def pause(context: RolloutContext, by: str) -> Rollout:
@@ -105,6 +125,13 @@ def abort(context: RolloutContext, by: str, reason: str = "") -> Rollout:
         raise FailedPrecondition(f"{_subject(context)} has no previous revision to roll back to")
     message = f"aborted by {by}" + (f": {reason}" if reason else "")
     return rollout.start_rollback(replace(before, failed=False), message, context.now)
+
+
+def _require_forward(context: RolloutContext) -> Rollout:
+    before = _require_live(context)
+    if before.state is RolloutState.ROLLING_BACK:
+        raise FailedPrecondition(f"{_subject(context)} is rolling back: {before.reason}")
+    return before
 
 
 def _require_live(context: RolloutContext) -> Rollout:

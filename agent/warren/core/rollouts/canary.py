@@ -3,7 +3,7 @@
 Some new tasks run alongside the old ones and get an increasing share of the traffic. A step's
 weight takes effect in one log entry when all of its tasks are ready, and is exact regardless of the
 number of tasks. After the last step, the REPLACE phase updates the slots that have no new task yet.
-The share never decreases along the way.
+The share decreases only if a user lowers it.
 """
 
 from dataclasses import replace
@@ -46,7 +46,7 @@ def step(context: RolloutContext) -> RolloutStep:
 def _monitor_step(context: RolloutContext) -> RolloutStep:
     """Waits for the step's duration, analyses or promotion, once its weight is in effect."""
     rollout = context.rollout
-    plan = rollout.policy.steps[rollout.step - 1]
+    plan = failures.current_step(rollout)
     assert rollout.weight_at is not None, "the step's weight is in effect"
     assert rollout.ready_at is not None, "the step's tasks are ready"
     ends_at = max(rollout.weight_at + plan.duration, rollout.ready_at + rollout.policy.monitor)
@@ -69,15 +69,29 @@ def _monitor_step(context: RolloutContext) -> RolloutStep:
 
 
 def _promotion_message(rollout: Rollout) -> str:
-    return f"step {rollout.step}: waiting for promotion"
+    held = "" if rollout.held_weight is None else f"held at {rollout.held_weight} %, "
+    return f"step {rollout.step}: {held}waiting for promotion"
+
+
+def hold(context: RolloutContext, weight: int) -> Rollout:
+    """Returns the rollout held at this weight. Only a higher weight has to wait for tasks."""
+    rollout = replace(context.rollout, held_weight=weight, ready_at=None)
+    if rollout.state is RolloutState.WAITING:
+        rollout = replace(rollout, state=RolloutState.RUNNING)
+    if weight < (rollout.weight or 0):
+        rollout = replace(rollout, weight=weight, weight_at=context.now)
+    return context.mark_progress(rollout)
 
 
 def advance(context: RolloutContext) -> Rollout:
-    """Returns the rollout at the next canary step, or in REPLACE after the last one."""
+    """Returns the rollout at the next step with a higher weight, or in REPLACE if there is none."""
     rollout = context.rollout
-    common = replace(rollout, state=RolloutState.RUNNING, ready_at=None, analyses=())
-    if rollout.step < len(rollout.policy.steps):
-        return context.mark_progress(replace(common, step=rollout.step + 1))
+    common = replace(
+        rollout, state=RolloutState.RUNNING, ready_at=None, held_weight=None, analyses=()
+    )
+    for number, later in enumerate(rollout.policy.steps[rollout.step :], rollout.step + 1):
+        if later.weight > failures.step_weight(rollout):
+            return context.mark_progress(replace(common, step=number))
     return finish_steps(context)
 
 
@@ -90,6 +104,7 @@ def finish_steps(context: RolloutContext) -> Rollout:
         batch=(),
         ready_at=None,
         next_at=None,
+        held_weight=None,
         analyses=(),
     )
     return context.mark_progress(rollout)

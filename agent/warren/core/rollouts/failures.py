@@ -9,7 +9,7 @@ from operator import attrgetter
 from warren.core.base import amounts, names
 from warren.core.placement.slots import has_ended_permanently, is_server
 from warren.core.rollouts.contexts import RolloutContext
-from warren.model.rollouts import Analysis, Rollout, RolloutPhase
+from warren.model.rollouts import Analysis, CanaryStep, Rollout, RolloutPhase
 from warren.model.tasks import Health, Task, TaskState
 from warren.model.units import format_duration
 from warren.state.cluster import ClusterState
@@ -117,9 +117,16 @@ def with_names(found: Iterable[Analysis]) -> Iterable[tuple[str, Analysis]]:
         yield analysis.name or f"analysis {number}", analysis
 
 
+def current_step(rollout: Rollout) -> CanaryStep:
+    """Returns the current canary step, which is a manual one while a user holds its weight."""
+    if rollout.held_weight is not None:
+        return CanaryStep(weight=rollout.held_weight, manual=True)
+    return rollout.policy.steps[rollout.step - 1]
+
+
 def step_weight(rollout: Rollout) -> int:
     """Returns the traffic weight of the current canary step."""
-    return rollout.policy.steps[rollout.step - 1].weight
+    return current_step(rollout).weight
 
 
 def has_step_weight(rollout: Rollout) -> bool:

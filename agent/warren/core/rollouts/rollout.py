@@ -13,6 +13,7 @@
     RUNNING       STEP       duration elapsed, and analyses passed        next STEP, or REPLACE
     RUNNING       STEP       the step is manual                           WAITING
     WAITING       any        promote (`actions.py`)                       RUNNING, one step further
+    not ended     STEP       a user sets the weight                       a manual step with it
     RUNNING, WAITING         pause                                        PAUSED, in the same phase
     PAUSED        any        resume                                       RUNNING, in the same phase
     not ended     any        abort                                        ROLLING_BACK
@@ -334,6 +335,7 @@ def start_rollback(rollout: Rollout, reason: str, now: datetime) -> Rollout:
         next_at=None,
         weight=0 if beside else None,
         weight_at=now if beside else None,
+        held_weight=None,
         progress_at=now,
         analyses=(),
         job_run=0,

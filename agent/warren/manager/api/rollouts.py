@@ -18,7 +18,7 @@ from warren.manager.authorization import ApiCaller
 from warren.manager.context import ManagerContext
 from warren.manager.leader.prepuller import ImagePrepuller
 from warren.manager.workers.task_files import SecretDecryptor
-from warren.model.errors import FailedPrecondition
+from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.rollouts import Rollout, RolloutState
 from warren.model.services import Service
 from warren.model.views import RolloutActed, RolloutView
@@ -87,6 +87,12 @@ class RolloutsApi:
     async def promote_rollout(
         self, request: warren_pb2.RolloutActRequest, caller: ApiCaller
     ) -> warren_pb2.RolloutActed:
+        if request.HasField("weight"):
+            if request.step or request.full:
+                raise InvalidInput("cannot be combined with step or full", path="weight")
+            hold = partial(actions.set_weight, weight=request.weight)
+            return await self._execute_action(request, caller, hold, f"held at {request.weight} %")
+
         def act(rollout_context: RolloutContext) -> Rollout:
             return actions.promote(rollout_context, step=request.step, full=request.full)
 

@@ -97,10 +97,15 @@ def test_a_canary_gets_part_of_the_traffic_until_it_is_promoted(
     deploy(playbook, name, "2", strategy="canary", steps=[{"weight": 50, "manual": True}])
     share = client.get_rollout(name)
     both = versions(addresses)
+    held = {}
+    for weight in (100, 0):
+        run = playbook("promote.yml", "-e", f"service_name={name} promote_weight={weight}")
+        held[weight] = run.returncode, versions(addresses)
 
     promoted = playbook("promote.yml", "-e", f"service_name={name}")
 
     assert (share.rollout.state, share.weight, both) == (RolloutState.WAITING, 50, {"1", "2"})
+    assert held == {100: (0, {"2"}), 0: (0, {"1"})}
     assert promoted.returncode == 0, promoted.stdout
     assert versions(addresses) == {"2"}
 

@@ -418,6 +418,45 @@ def test_a_canary_is_promoted_step_by_step(warren: Run, manager: InMemoryManager
     assert last.out == "web: changed, revision 1 -> 2, complete\n"
 
 
+def test_the_share_of_a_canary_is_set(warren: Run, manager: InMemoryManager) -> None:
+    web(manager, CANARY, "web:1", "web:2")
+
+    dry = warren("rollout", "promote", "web", "--weight", "70", "--dry-run")
+    raised = warren("rollout", "promote", "web", "--weight", "70%", "-o", "json")
+    again = warren("rollout", "promote", "web", "--weight", "70")
+    warren("rollout", "pause", "web")
+    lowered = warren("rollout", "promote", "web", "--weight", "0", "-o", "json")
+
+    assert [each.code for each in (dry, raised, again, lowered)] == [0, 0, 0, 0]
+    assert dry.out.splitlines()[1].startswith("  step 1  70 %  slot 2  +task on ")
+    assert again.out == "web: unchanged, revision 1 -> 2, waiting, step 1 of 2\n"
+    shown = [json.loads(each.out)["rollout"] for each in (raised, lowered)]
+    assert [(each["state"], each["weight"], each["ready_new"]) for each in shown] == [
+        ("waiting", 70, 3),
+        ("paused", 0, 3),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        (("--weight", "101"), "weight: must be between 0 and 100, not 101"),
+        (("--weight", "0.5"), "invalid percentage value: '0.5'"),
+        (("--weight", "9" * 12), "weight: 999999999999 is out of range"),
+        (("--weight", "0", "--full"), "weight: cannot be combined with step or full"),
+    ],
+)
+def test_an_invalid_share_is_refused(
+    warren: Run, manager: InMemoryManager, arguments: tuple[str, ...], message: str
+) -> None:
+    web(manager, CANARY, "web:1", "web:2")
+
+    ran = warren("rollout", "promote", "web", *arguments)
+
+    assert (ran.code != 0, message in ran.err) == (True, True), ran.err
+    assert manager.state.services["web"].rollouts[-1].held_weight is None
+
+
 def test_a_rollout_is_paused_resumed_and_aborted(warren: Run, manager: InMemoryManager) -> None:
     web(manager, CANARY, "web:1", "web:2")
 

@@ -1,7 +1,9 @@
 """Tests canary rollouts (STEP): some new tasks get a share of the traffic that grows by step."""
 
+from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 from typing import Any
 
 import pytest
@@ -9,9 +11,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 from warren.core.assignments import assignment
 from warren.core.rollouts import actions, contexts
+from warren.core.rollouts.contexts import RolloutContext
 from warren.core.traffic import shares
 from warren.drivers.balancer import plan as balancer_plan
 from warren.model.checks import HttpCheck
+from warren.model.errors import FailedPrecondition
 from warren.model.rollouts import (
     Analysis,
     AnalysisRecord,
@@ -50,14 +54,105 @@ def canary(update: UpdatePolicy | None = None, **rollout: Any) -> ClusterState:
     return a_world(web, *OLD, *(new(slot) for slot in rollout.get("batch", ())))
 
 
-def promote(world: World, *, full: bool = False) -> None:
+def act(world: World, action: Callable[[RolloutContext], Rollout]) -> None:
     tasks = tuple(world.state.tasks_of("web"))
     service = world.state.services["web"]
     before = of(world.state)
-    after = actions.promote(contexts.build(world.state, service, tasks, world.now), full=full)
+    after = action(contexts.build(world.state, service, tasks, world.now))
     world.apply(
         SetRollout(service="web", rollout=after, expected_version=before.version, now=world.now)
     )
+
+
+def promote(world: World, *, full: bool = False) -> None:
+    act(world, partial(actions.promote, full=full))
+
+
+def set_weight(world: World, weight: int) -> None:
+    act(world, partial(actions.set_weight, weight=weight))
+
+
+class TestHeldWeight:
+    """Tests that a user can raise and lower the share of a running canary."""
+
+    @pytest.fixture
+    def world(self) -> World:
+        """Returns a canary that waits at 50 %, before steps of 60 % and 80 %."""
+        steps = tuple(CanaryStep(weight=weight, manual=True) for weight in (50, 60, 80))
+        world = World(canary(policy(steps=steps)))
+        world.run()
+        return world
+
+    def standing(self, world: World) -> tuple[RolloutState, int | None, int]:
+        tasks = world.state.tasks_of("web")
+        rollout = of(world.state)
+        return rollout.state, rollout.weight, sum(t.wanted and t.revision == 2 for t in tasks)
+
+    def test_a_higher_share_waits_for_its_tasks(self, world: World) -> None:
+        set_weight(world, 70)
+        at_once = self.standing(world)
+        world.run()
+
+        assert at_once == (RolloutState.RUNNING, 50, 3)
+        assert self.standing(world) == (RolloutState.WAITING, 70, 5)
+
+    @pytest.mark.parametrize("weight", [0, 5])
+    def test_a_lower_share_applies_before_tasks_stop(self, world: World, weight: int) -> None:
+        set_weight(world, weight)
+        at_once = self.standing(world)
+        world.run()
+
+        assert at_once == (RolloutState.RUNNING, weight, 3)
+        assert self.standing(world) == (RolloutState.WAITING, weight, 1)
+
+    def test_a_step_with_a_duration_is_held_too(self) -> None:
+        world = World(canary())
+
+        set_weight(world, 10)
+        world.run()
+
+        assert self.standing(world) == (RolloutState.WAITING, 10, 1)
+
+    @pytest.mark.parametrize(
+        ("held", "expected"),
+        [
+            (5, (RolloutState.WAITING, 60, 4)),
+            (60, (RolloutState.WAITING, 80, 5)),
+            (90, (RolloutState.COMPLETE, None, 6)),
+        ],
+    )
+    def test_a_promotion_never_lowers_the_share(self, world: World, held, expected) -> None:
+        set_weight(world, held)
+        world.run()
+
+        promote(world)
+        world.run()
+
+        assert self.standing(world) == expected
+        assert of(world.state).held_weight is None
+
+    def test_a_paused_canary_can_only_be_lowered(self, world: World) -> None:
+        act(world, partial(actions.pause, by="ada"))
+
+        set_weight(world, 5)
+        world.run()
+
+        assert self.standing(world) == (RolloutState.PAUSED, 5, 3)
+        with pytest.raises(FailedPrecondition, match="resume it to raise its weight"):
+            set_weight(world, 6)
+
+    @pytest.mark.parametrize(
+        ("action", "message"),
+        [
+            (partial(actions.promote, full=True), "has left its canary steps"),
+            (partial(actions.abort, by="ada"), "is rolling back"),
+        ],
+    )
+    def test_is_refused_after_the_steps(self, world: World, action, message: str) -> None:
+        act(world, action)
+
+        with pytest.raises(FailedPrecondition, match=message):
+            set_weight(world, 5)
 
 
 class TestSteps:

@@ -100,10 +100,16 @@ export function RolloutActions({service, rollout}) {
   const done = "Rollout promoted.";
   return html`<${Actions} actions=${[
     canPromote && action("Promote", "promote", {variant: "main", description: promotion(rollout), done}, {step}),
-    canPromote && step < rollout.steps.length && action("Promote fully", "promote", {
+    canPromote && nextStep(rollout) && action("Promote fully", "promote", {
       title: `Promote the rollout of ${service} fully`, done,
       description: "The remaining steps are skipped: all tasks are replaced, and the new revision gets all traffic.",
     }, {step, full: true}),
+    isForward && rollout.phase === "step" && action("Set share", "promote", {
+      title: `Set the canary share of ${service}`, done: "Share set.", emptyPlan: "No task starts or stops.",
+      input: {name: "weight", label: "Percent of the traffic", value: rollout.held_weight},
+      description: "The canary stays at this share until you promote it. A lower share takes effect immediately, " +
+        "and a higher one when its tasks are ready.",
+    }),
     state === "paused" && action("Resume", "resume", {
       description: "The rollout continues from where it was paused.", done: "Rollout resumed.",
     }),
@@ -118,8 +124,10 @@ export function RolloutActions({service, rollout}) {
   ]} />`;
 }
 
+const nextStep = ({steps, step, held_weight: held}) => steps.slice(step).find(each => each.weight > (held ?? -1));
+
 function promotion(rollout) {
-  const next = rollout.strategy === "canary" && rollout.steps[rollout.step];
+  const next = nextStep(rollout);
   if (next) return `The new revision gets ${next.weight} % of the traffic.`;
   return rollout.strategy === "canary"
     ? "The other tasks are replaced, and the new revision gets all traffic."
