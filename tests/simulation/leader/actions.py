@@ -111,8 +111,8 @@ class Actions:
             if task.slot == slot and task.wanted and task.node_id:
                 self._cluster.request(c.ReplaceTask(task_id=task.id))
 
-    def rollout(self, name: str, action: str) -> None:
-        """Promotes, pauses, resumes, aborts or rolls back."""
+    def rollout(self, name: str, action: str, **values: int) -> None:
+        """Promotes, sets the weight, pauses, resumes, aborts or rolls back."""
         cluster, now = self._cluster, self._cluster.now
         service = cluster.state.require_service(name)
         before = actions.find(service, "")
@@ -124,7 +124,7 @@ class Actions:
             return
         context = contexts.build(cluster.state, service, cluster.state.tasks_of(name), now)
         arguments = ("user",) if action in ("pause", "abort") else ()
-        after = getattr(actions, action)(context, *arguments)
+        after = getattr(actions, action)(context, *arguments, **values)
         if after != before:
             cluster.request(
                 c.SetRollout(service=name, rollout=after, expected_version=before.version, now=now)

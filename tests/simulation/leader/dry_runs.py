@@ -125,9 +125,12 @@ class DryRun(Observer):
 
 
 def _without_slots(effects: Counter[Effect], waited: set[str]) -> Counter[Effect]:
-    """Names only the service in the starts of these tasks, which may swap their nodes."""
+    """Names only the service in the starts of these tasks, which may take any freed room."""
+    freed = {node for verb, _, node in effects if verb == "stop"}
     return Counter(
-        (verb, name.partition(".")[0] if verb == "start" and name in waited else name, node)
+        (verb, name.partition(".")[0], "a freed node" if node in freed else node)
+        if verb == "start" and name in waited
+        else (verb, name, node)
         for verb, name, node in effects.elements()
     )
 

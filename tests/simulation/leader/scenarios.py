@@ -138,6 +138,7 @@ class _StepGenerator:
             (2 + 3 * uses("depends_on"), self._update_all),
             (3, self._scale),
             (4, lambda: named("rollout", action=pick(acts))),
+            (1.5, lambda: named("rollout", action="set_weight", weight=pick([0, 5, 40, 100]))),
             (1.5, lambda: named("restart")),
             (0.5, lambda: named("stop_task", slot=pick([1, 2]))),
             (1.5, self._stop_and_start),

@@ -86,6 +86,8 @@ class Simulation:
         self._name = name
         self._new_id = new_id
         self._ignore_other_services = ignore_other_services
+        self._placed_during = self.service.rollout
+        """The service's rollout as it was when pending tasks were last placed."""
         self._tasks: dict[str, Task] = {}
         """The service's tasks by ID."""
         self._by_slot: defaultdict[int, dict[str, Task]] = defaultdict(dict)
@@ -150,7 +152,7 @@ class Simulation:
             self.state, self.service, groups, self.now, self._new_id
         )
         if not decision.commands and not self._ending():
-            return None
+            return self._use_released_room()
         before = self._tasks_of(decision.commands)
         created = [each for each in decision.commands if isinstance(each, CreateTask)]
         self.apply(each for each in decision.commands if not isinstance(each, CreateTask))
@@ -162,6 +164,11 @@ class Simulation:
             placed += self._place()
         moves = tuple(self._moves(before, decision.commands))
         return SimulationRound(moves=moves, placed=placed, ended=ended)
+
+    def _use_released_room(self) -> SimulationRound | None:
+        """Places pending tasks if the rollout has moved on, because it keeps room for a rollback."""
+        placed = self._place() if self.service.rollout is not self._placed_during else ()
+        return SimulationRound(moves=(), placed=placed, ended=False) if placed else None
 
     def start_all(self) -> bool:
         """Marks the placed tasks as ready, as their workers would. Returns whether there were any.
@@ -198,6 +205,7 @@ class Simulation:
 
         An unplaced task uses no resources, so creation and placement can be one state change.
         """
+        self._placed_during = self.service.rollout
         waiting = (
             self._in_transition
             if self._ignore_other_services

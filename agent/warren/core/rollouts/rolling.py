@@ -22,6 +22,7 @@ from warren.core.placement.disruptions import DisruptionBudget, Interruption, Re
 from warren.core.placement.slots import Slot, stable_at
 from warren.core.rollouts import failures, prepull
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
+from warren.core.traffic import drain
 from warren.model.rollouts import Rollout, RolloutState, UpdateOrder
 from warren.model.services import SlotOrder
 from warren.model.tasks import TaskState
@@ -243,9 +244,19 @@ def begin_ending(context: RolloutContext, end: RolloutState) -> RolloutStep:
     if not rollout.ending:
         noted = replace(rollout, ready_at=context.now, next_at=None)
         return RolloutStep(rollout=context.mark_progress(noted))
-    if not context.is_applied_by_nodes:
+    if not context.is_applied_by_nodes or _has_old_endpoints(context):
         return context.wait_for_nodes(f"all tasks are at revision {rollout.target}")
     return finish(context, rollout, end)
+
+
+def _has_old_endpoints(context: RolloutContext) -> bool:
+    """Returns whether nodes may still send to an old task that has lost its slot since `ending`."""
+    return context.now < context.apply_deadline and any(
+        task.revision != context.rollout.target
+        and task.withdrawn_at is None
+        and drain.must_drain(context.service, task)
+        for task in context.beyond
+    )
 
 
 def finish(context: RolloutContext, rollout: Rollout, end: RolloutState) -> RolloutStep:
