@@ -44,8 +44,16 @@ class SingleLineFormatter(logging.Formatter):
         return _CONTROL.sub(lambda found: found[0].encode("unicode_escape").decode(), text)
 
 
-CALL_FIELDS = ("caller", "origin", "method")
-"""The optional fields of a line about an API call, passed in the logger's `extra`."""
+OPTIONAL_FIELDS = ("service", "task", "caller", "origin", "method")
+"""The fields that say what a line concerns, passed in the logger's `extra`."""
+
+
+def about_task(task_id: str) -> dict[str, str]:
+    """Returns the `extra` of a line about a task, also if only its ID is still known.
+
+    Every task ID has the form `<service>-<slot>-<random>`.
+    """
+    return {"service": task_id.rpartition("-")[0].rpartition("-")[0], "task": task_id}
 
 
 class JsonFormatter(logging.Formatter):
@@ -64,7 +72,7 @@ class JsonFormatter(logging.Formatter):
             "level": record.levelname.lower(),
             **self._source,
             "message": record.getMessage(),
-            **{key: vars(record)[key] for key in CALL_FIELDS if vars(record).get(key)},
+            **{key: vars(record)[key] for key in OPTIONAL_FIELDS if vars(record).get(key)},
         }
         if record.exc_info:
             line["exception"] = self.formatException(record.exc_info)

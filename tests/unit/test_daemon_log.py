@@ -1,10 +1,14 @@
 """Tests that daemons log a repeated line once a minute, with its count."""
 
+import ast
 import io
 import json
 import logging
+import re
+from pathlib import Path
 
 import pytest
+import warren
 from grpc._cython import cygrpc
 from warren.daemon_log import DeduplicatingHandler, JsonFormatter, SingleLineFormatter, configure
 
@@ -105,6 +109,23 @@ def test_the_json_format_has_one_object_per_line_for_any_message() -> None:
         "method": "DeleteNode",
     }
     assert last == {**first, "message": 'refused\n"ü" (once more)'}
+
+
+def test_every_line_that_names_a_task_or_a_service_has_fields_for_it() -> None:
+    logs = re.compile(r"log(ger)?\.(debug|info|warning|error|exception|log)")
+    subject = re.compile(r"\b(task|service|job|rollout) %s|task_id|\btask\.|\.service\b")
+
+    without = [
+        f"{path}:{call.lineno}"
+        for path in Path(warren.__file__).parent.rglob("*.py")
+        if "getLogger" in (source := path.read_text())
+        for call in ast.walk(ast.parse(source))
+        if isinstance(call, ast.Call) and logs.fullmatch(ast.unparse(call.func))
+        if subject.search(text := ast.unparse(call)) and "extra=" not in text
+        if "invalid task ID" not in text
+    ]
+
+    assert without == []
 
 
 def test_an_exception_is_part_of_the_object() -> None:

@@ -99,6 +99,16 @@ def append_entry(
     return replace(after, audit=AuditLine(number=number, line=text))
 
 
+def objects_of(command: c.Command) -> Iterator[tuple[str, str]]:
+    """Yields the kind and the name of each object that the command changes."""
+    for each in _flatten(command.commands if isinstance(command, c.Transaction) else (command,)):
+        if (key := provenances.target_of(each) or kind_commands.removed_key(each)) is not None:
+            yield key.kind.value, key.name
+        elif type(each) in _ACTIONS:
+            _, kind, place = _ACTIONS[type(each)]
+            yield kind, attrgetter(place)(each)
+
+
 def _flatten(commands: tuple[c.Command, ...]) -> Iterator[c.Command]:
     for command in commands:
         if isinstance(command, c.Batch):

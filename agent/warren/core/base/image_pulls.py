@@ -22,6 +22,7 @@ class ImagePull:
 
     key: str
     """A description that is the same for all successors that need the same pull."""
+    service: str
     node_id: str
     containers: tuple[TaskTemplate, ...]
 
@@ -39,7 +40,7 @@ def pull_for(old: Task, successor: Task, node: Node) -> ImagePull | None:
         return None
     images = ", ".join(each.image for each in needed)
     key = f"{images} for {successor.service} on {node.spec.name}"
-    return ImagePull(key=key, node_id=node.id, containers=needed)
+    return ImagePull(key=key, service=successor.service, node_id=node.id, containers=needed)
 
 
 def _is_pulled_again(container: TaskTemplate) -> bool:

@@ -166,7 +166,7 @@ class Simulation:
         return SimulationRound(moves=moves, placed=placed, ended=ended)
 
     def _use_released_room(self) -> SimulationRound | None:
-        """Places pending tasks if the rollout has moved on, because it keeps room for a rollback."""
+        """Places pending tasks if the rollout, which keeps room for a rollback, has moved on."""
         placed = self._place() if self.service.rollout is not self._placed_during else ()
         return SimulationRound(moves=(), placed=placed, ended=False) if placed else None
 

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
+from warren.daemon_log import about_task
 from warren.drivers.runtime import cri_errors, processes
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime.cgroups import TaskCgroups
@@ -69,7 +70,7 @@ class ContainerStopper:
         number = signals.number(signal)
         if number is None:
             message = "task %s: unknown stop signal %s; sending SIGTERM instead"
-            log.warning(message, instance.task_id, signal)
+            log.warning(message, instance.task_id, signal, extra=about_task(instance.task_id))
         pid = await self.pid(instance)
         if pid:
             await processes.signal_and_wait(pid, number or signals.TERM, grace)

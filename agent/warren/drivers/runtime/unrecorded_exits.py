@@ -16,6 +16,7 @@ from datetime import timedelta
 
 import grpc
 
+from warren.daemon_log import about_task
 from warren.drivers.host import commands
 from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime import cri_errors, cri_pb2_grpc, image_files
@@ -61,7 +62,11 @@ class UnrecordedExits:
             if not await self._is_unrecorded(instance.container_id):
                 return False
             await retrying.wait()
-        log.warning("task %s: the container runtime cannot record its exit", instance.task_id)
+        log.warning(
+            "task %s: the container runtime cannot record its exit",
+            instance.task_id,
+            extra=about_task(instance.task_id),
+        )
         await self.free_layer(instance)
         self._container_ids.add(instance.container_id)
         return True
@@ -74,7 +79,12 @@ class UnrecordedExits:
             for directory in await self._writable_layers(instance.container_id):
                 await _empty(directory)
         except (grpc.aio.AioRpcError, DriverError) as error:
-            log.warning("task %s: cannot free its writable layer: %s", instance.task_id, error)
+            log.warning(
+                "task %s: cannot free its writable layer: %s",
+                instance.task_id,
+                error,
+                extra=about_task(instance.task_id),
+            )
 
     async def _is_unrecorded(self, container_id: str) -> bool:
         runtime = cri_pb2_grpc.RuntimeServiceStub(self._channel())

@@ -10,6 +10,7 @@ from warren.api import warren_pb2
 from warren.core.plans import actions
 from warren.core.services import log_sources
 from warren.core.services.log_sources import LogSelector
+from warren.daemon_log import about_task
 from warren.manager.api import log_lines
 from warren.manager.api.action_plans import execute_planned
 from warren.manager.api.log_reader import LogStreamOpener, not_connected
@@ -80,6 +81,7 @@ class TasksApi:
             caller.name,
             request.command[0],
             containers.qualified(task.name, container),
+            extra=about_task(task.id),
         )
         response = await session.execute(
             containers.qualified(task.id, container), request.command, timeout

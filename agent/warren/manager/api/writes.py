@@ -35,6 +35,7 @@ from warren.core.plans.exposure import diff as exposure_diff
 from warren.core.specs.merging import SpecEdit
 from warren.core.stacks import quotas
 from warren.core.stacks import writes as stack_writes
+from warren.daemon_log import about_task
 from warren.manager import log_entries, outage_planning
 from warren.manager.admission import Admission, WebhooksPending
 from warren.manager.authorization import ApiCaller
@@ -43,7 +44,7 @@ from warren.manager.time_slices import map_sliced
 from warren.model import exposure
 from warren.model.errors import Conflict, FailedPrecondition, NotFound, WarrenError
 from warren.model.leases import LeaseClaim
-from warren.state import leases, versions
+from warren.state import audit, leases, versions
 from warren.state.apply import apply
 from warren.state.apply.admission import POLICIES_CHANGED
 from warren.state.cluster import ClusterState
@@ -408,9 +409,20 @@ async def _execute(write: _Write[A], intent: WriteIntent[A], command: Command) -
     finally:
         meanwhile.cancel()
     if intent.summary:
-        logger.info("%s by %s", intent.summary, caller.name)
+        logger.info("%s by %s", intent.summary, caller.name, extra=_subject(command))
     context.admission_counts.warnings.update({f.policy for f in write.findings if not f.denies})
     return write.respond(intent, True, applied.index)
+
+
+def _subject(command: Command) -> dict[str, str]:
+    """Returns the log fields for the service and the task, if the command changes only one."""
+    found = [
+        about_task(name) if kind == "task" else {"service": name}
+        for kind, name in audit.objects_of(command)
+        if kind in ("service", "job", "task")
+    ]
+    values = {key: {each.get(key, "") for each in found} for key in ("service", "task")}
+    return {key: each.pop() for key, each in values.items() if len(each) == 1}
 
 
 async def _commit(

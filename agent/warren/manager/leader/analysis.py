@@ -88,7 +88,13 @@ class AnalysisLoop:
         """
         result = await self._result(check)
         if not result.known:
-            logger.info("analysis %s of %s: %s", check.name, check.service, result.output)
+            logger.info(
+                "analysis %s of %s: %s",
+                check.name,
+                check.service,
+                result.output,
+                extra={"service": check.service},
+            )
             await self._retrying[check.key].wait()
             return
         now = self._context.now()
@@ -99,7 +105,11 @@ class AnalysisLoop:
             await self._context.store.propose(command)
         except WarrenError as error:
             logger.warning(
-                "could not record analysis %s of %s: %s", check.name, check.service, error
+                "could not record analysis %s of %s: %s",
+                check.name,
+                check.service,
+                error,
+                extra={"service": check.service},
             )
             await self._retrying[check.key].wait()
         else:
@@ -114,7 +124,12 @@ class AnalysisLoop:
         try:
             return await self._runner.examine(check.analysis, address, check.port)
         except Exception as error:
-            logger.exception("could not run analysis %s of %s", check.name, check.service)
+            logger.exception(
+                "could not run analysis %s of %s",
+                check.name,
+                check.service,
+                extra={"service": check.service},
+            )
             return ProbeResult(healthy=False, output=f"could not run the analysis: {error}")
 
     async def _result(self, check: DueAnalysis) -> ProbeResult:

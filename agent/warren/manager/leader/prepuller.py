@@ -157,7 +157,12 @@ class ImagePrepuller:
         elif session.examines_images:  # An older agent cannot pull in advance.
             problem = await self._pull_each(pull.node_id, pull.containers)
         if problem:
-            logger.warning("could not pull %s, so no task stops for it: %s", pull.key, problem)
+            logger.warning(
+                "could not pull %s, so no task stops for it: %s",
+                pull.key,
+                problem,
+                extra={"service": pull.service},
+            )
         self.pulled = {**self.pulled, pull.key: problem}
         self._liveness.updates.set(pull.key)
         await RetryBackoff(BACKOFF if session is None else REPEAT_AFTER).wait()
@@ -212,9 +217,18 @@ class ImagePrepuller:
         try:
             outcome = await self._pull_all(state, service)
         except WarrenError as error:
-            logger.info("rollout %s continues without pre-pulling its image: %s", rollout_id, error)
+            logger.info(
+                "rollout %s continues without pre-pulling its image: %s",
+                rollout_id,
+                error,
+                extra={"service": service.spec.name},
+            )
         except Exception:
-            logger.exception("rollout %s continues without pre-pulling its image", rollout_id)
+            logger.exception(
+                "rollout %s continues without pre-pulling its image",
+                rollout_id,
+                extra={"service": service.spec.name},
+            )
         self._statuses[rollout_id] = outcome
         self._liveness.updates.set(rollout_id)
 

@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from datetime import timedelta
 from pathlib import Path
 
+from warren.daemon_log import about_task
 from warren.drivers.host import polling
 from warren.drivers.runtime.protocols import Runtime
 from warren.model.backoff import Backoff
@@ -61,6 +62,11 @@ class LogRotator:
         except FileNotFoundError:
             return True
         except (OSError, WarrenError) as error:
-            log.warning("cannot rotate the log of task %s: %s", instance.task_id, error)
+            log.warning(
+                "cannot rotate the log of task %s: %s",
+                instance.task_id,
+                error,
+                extra=about_task(instance.task_id),
+            )
             return False
         return True

@@ -19,6 +19,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import BinaryIO
 
+from warren.daemon_log import about_task
+
 log = logging.getLogger(__name__)
 
 LAST_LINE_LENGTH = 500
@@ -110,7 +112,9 @@ def remove(log_dir: Path, task_id: str) -> None:
     except FileNotFoundError:
         return
     except OSError as error:
-        log.warning("cannot remove the logs of task %s: %s", task_id, error)
+        log.warning(
+            "cannot remove the logs of task %s: %s", task_id, error, extra=about_task(task_id)
+        )
 
 
 def prune(log_dir: Path, task_id: str, *, keep: int = ATTEMPTS_KEPT) -> None:
@@ -121,7 +125,9 @@ def prune(log_dir: Path, task_id: str, *, keep: int = ATTEMPTS_KEPT) -> None:
             for file in (*_older(path), path):
                 file.unlink(missing_ok=True)
         except OSError as error:
-            log.warning("cannot remove an old log of task %s: %s", task_id, error)
+            log.warning(
+                "cannot remove an old log of task %s: %s", task_id, error, extra=about_task(task_id)
+            )
 
 
 def parse(line: bytes) -> LogRecord | None:

@@ -16,6 +16,7 @@ from warren.core.cluster import addresses
 from warren.core.federation import border_reach, export_frontends, import_callers
 from warren.core.tasks import endpoints
 from warren.core.traffic import dns, ipv6_ports, network_policy, reserved_ports
+from warren.daemon_log import about_task
 from warren.drivers.balancer.protocols import Balancer, BalancerConfig, Ipv6Ports
 from warren.drivers.dns.protocols import Resolver, ResolverConfig
 from warren.drivers.edge.protocols import Ingress
@@ -206,7 +207,9 @@ class TrafficController:
                     await self._applied.wait()
         except TimeoutError:
             log.warning(
-                "stopping task %s although this host may still send connections to it", task.name
+                "stopping task %s although this host may still send connections to it",
+                task.name,
+                extra=about_task(task.id),
             )
 
     async def wait_guarded(self, task: Task) -> None:

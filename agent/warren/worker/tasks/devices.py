@@ -13,6 +13,7 @@ from pathlib import Path
 
 from warren.core.tasks import devices
 from warren.core.tasks.devices import Identity, Inventory
+from warren.daemon_log import about_task
 from warren.drivers.host import polling
 from warren.drivers.runtime.protocols import Runtime
 from warren.files import write_atomic
@@ -109,7 +110,7 @@ class DeviceManager:
                 raise Unavailable(f"cannot record the task's devices: {error}") from error
             self._claims = claims
             names = ", ".join(f"{each.kind}={each.name}" for each in chosen)
-            log.info("task %s (%s) gets %s", task.name, task.id, names)
+            log.info("task %s (%s) gets %s", task.name, task.id, names, extra=about_task(task.id))
         return devices.edits_of(chosen)
 
     def release(self, task_id: str) -> None:
@@ -121,7 +122,12 @@ class DeviceManager:
         try:
             self._save(self._claims)
         except OSError as error:  # The next worker finds the task ended, and releases it again.
-            log.warning("cannot record that task %s has released its devices: %s", task_id, error)
+            log.warning(
+                "cannot record that task %s has released its devices: %s",
+                task_id,
+                error,
+                extra=about_task(task_id),
+            )
 
     def task_ids(self) -> frozenset[str]:
         """Returns the IDs of the tasks that have devices."""

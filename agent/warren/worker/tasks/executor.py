@@ -16,6 +16,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 
 from warren.core.tasks.lifecycle import TaskProgress
+from warren.daemon_log import about_task
 from warren.drivers.checks.protocols import Prober
 from warren.drivers.runtime.protocols import ExecOutput, ImageStore, Runtime
 from warren.model import containers
@@ -233,7 +234,11 @@ class Executor:
         if task is None:
             if self._is_stale:
                 return
-            log.info("task %s is not assigned to this node, cleaning it up", task_id)
+            log.info(
+                "task %s is not assigned to this node, cleaning it up",
+                task_id,
+                extra=about_task(task_id),
+            )
         self._runners[task_id] = self._runner(task_id)
         self._group.create_task(self._run(task_id), name=f"task {task_id}")
 
@@ -258,7 +263,11 @@ class Executor:
             try:
                 await self._runners[task_id].run()
             except Exception:
-                log.exception("task %s: internal error, restarting its runner", task_id)
+                log.exception(
+                    "task %s: internal error, restarting its runner",
+                    task_id,
+                    extra=about_task(task_id),
+                )
                 await retrying.wait()
                 self._runners[task_id] = self._runner(task_id)
             else:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from warren.core.tasks import health, lifecycle
+from warren.daemon_log import about_task
 from warren.drivers.checks.protocols import Prober, ProbeResult
 from warren.model.instances import Instance
 from warren.model.services import HealthCheck
@@ -88,5 +89,9 @@ class HealthCheckLoop:
             return await self._prober.probe(target.check, target.instance, target.port)
         except Exception as error:
             # A bug in a driver must not stop the tasks.
-            log.exception("task %s: cannot run the health check", target.instance.task_id)
+            log.exception(
+                "task %s: cannot run the health check",
+                target.instance.task_id,
+                extra=about_task(target.instance.task_id),
+            )
             return ProbeResult(healthy=False, output=str(error), known=False)

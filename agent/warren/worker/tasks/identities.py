@@ -16,6 +16,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from warren.core.tasks import identities
+from warren.daemon_log import about_task
 from warren.drivers.files.protocols import TaskFiles
 from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime.protocols import Runtime
@@ -385,7 +386,12 @@ class IdentityStore:
 
     def _fail(self, task_id: str, entry: _Entry, error: str) -> None:
         if error != entry.error:
-            log.warning("task %s: cannot update its identity, will retry: %s", task_id, error)
+            log.warning(
+                "task %s: cannot update its identity, will retry: %s",
+                task_id,
+                error,
+                extra=about_task(task_id),
+            )
         entry.error = error
 
     def _notify(self) -> None:

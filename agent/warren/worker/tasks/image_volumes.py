@@ -16,6 +16,7 @@ from pathlib import Path
 
 from warren.api import convert, warren_pb2
 from warren.core.tasks.lifecycle import DEFAULT_GRACE
+from warren.daemon_log import about_task
 from warren.drivers.host.host_errors import as_driver_error
 from warren.drivers.runtime.protocols import Runtime
 from warren.drivers.volumes import directory_moves
@@ -116,7 +117,13 @@ class ImageVolumeSaver:
             async with self._saving:
                 await self._move(transfer)
                 self._store((*self._transfers.values(), replace(transfer, is_done=True)))
-            log.info("task %s: saved the data in %s to %s", task_id, transfer.path, transfer.root)
+            log.info(
+                "task %s: saved the data in %s to %s",
+                task_id,
+                transfer.path,
+                transfer.root,
+                extra=about_task(task_id),
+            )
 
     def forget(self, task_id: str) -> None:
         """Drops the records of a task without containers.
@@ -127,7 +134,7 @@ class ImageVolumeSaver:
             try:
                 self._store(each for each in self._transfers.values() if each.task_id != task_id)
             except DriverError as error:
-                log.warning("%s", error)
+                log.warning("%s", error, extra=about_task(task_id))
 
     async def _move(self, transfer: _Transfer) -> None:
         async with AsyncExitStack() as stack:

@@ -17,6 +17,7 @@ from datetime import datetime, timedelta
 
 from warren.core.proxies import plan
 from warren.core.tasks import proxy_sidecar
+from warren.daemon_log import about_task
 from warren.drivers.host.protocols import Mount
 from warren.drivers.proxy import haproxy
 from warren.drivers.proxy.protocols import Proxies
@@ -156,7 +157,7 @@ class ProxyController:
         try:
             self._drivers.proxies.remove(task_id)
         except WarrenError as error:
-            log.warning("%s", error)
+            log.warning("%s", error, extra=about_task(task_id))
 
     def task_ids(self) -> frozenset[str]:
         """Returns the IDs of the tasks whose proxies have files on this host."""

@@ -16,6 +16,7 @@ from datetime import datetime, timedelta
 from warren.core.proxies import watchdog
 from warren.core.tasks.health import HealthResult
 from warren.core.tasks.lifecycle import AttemptChecked
+from warren.daemon_log import about_task
 from warren.drivers.proxy import haproxy
 from warren.drivers.proxy.protocols import Proxies
 from warren.drivers.runtime.protocols import Runtime
@@ -136,7 +137,11 @@ class ProxyLoop:
             return str(error)
         except Exception as error:
             # A bug in the driver must not stop the other proxies.
-            log.exception("task %s: cannot update its proxy", self.instance.task_id)
+            log.exception(
+                "task %s: cannot update its proxy",
+                self.instance.task_id,
+                extra=about_task(self.instance.task_id),
+            )
             return f"internal error: {error}"
         finally:
             watch.cancel()

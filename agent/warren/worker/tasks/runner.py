@@ -18,6 +18,7 @@ from typing import assert_never
 
 from warren.core.tasks import identities, lifecycle, proxy_sidecar, sidecars
 from warren.core.traffic import dns
+from warren.daemon_log import about_task
 from warren.drivers.checks.protocols import Prober
 from warren.drivers.host.protocols import Mount
 from warren.drivers.runtime.protocols import Runtime, StartRequest
@@ -215,7 +216,7 @@ class TaskRunner:
                 await saver.track(self._task, self._instances)
             await saver.save(self._task_id, self._instances, self._report_waiting)
         except WarrenError as error:
-            log.warning("task %s: %s", self._task_id, error)
+            log.warning("task %s: %s", self._task_id, error, extra=about_task(self._task_id))
             if self._instances and all(i.state is InstanceState.RUNNING for i in self._instances):
                 return True  # Nothing is at risk yet.
             self._report_waiting(str(error))
@@ -346,7 +347,12 @@ class TaskRunner:
         if (status.state, status.message) != (before.state, before.message):
             detail = f": {status.message}" if status.message else ""
             log.info(
-                "task %s (%s) %s%s", self._task.name, self._task_id, status.state.value, detail
+                "task %s (%s) %s%s",
+                self._task.name,
+                self._task_id,
+                status.state.value,
+                detail,
+                extra=about_task(self._task_id),
             )
 
     def _handle_event(self, event: lifecycle.Event, container: str = containers.MAIN) -> None:
@@ -362,7 +368,7 @@ class TaskRunner:
         task_logs.remove(self._context.log_dir, self._task_id)
         self._context.progress_file.forget(self._task_id)
         self._context.image_volumes.forget(self._task_id)
-        log.info("task %s cleaned up", self._task_id)
+        log.info("task %s cleaned up", self._task_id, extra=about_task(self._task_id))
 
     async def _act(self, action: lifecycle.Action) -> None:
         try:
@@ -371,7 +377,12 @@ class TaskRunner:
             await self._handle_failure(action, str(error), transient=error.transient)
         except Exception as error:
             # A bug in a driver must not stop the other tasks.
-            log.exception("task %s: %s failed", self._task_id, type(action).__name__)
+            log.exception(
+                "task %s: %s failed",
+                self._task_id,
+                type(action).__name__,
+                extra=about_task(self._task_id),
+            )
             await self._handle_failure(action, f"internal error: {error}", transient=False)
         else:
             self._retrying[type(action)].succeeded()
@@ -438,7 +449,7 @@ class TaskRunner:
             self._record_action(self._instances)
             return
         if self._progress.status.state.terminal:  # A final status cannot carry the error.
-            log.warning("task %s: %s", self._task_id, reason)
+            log.warning("task %s: %s", self._task_id, reason, extra=about_task(self._task_id))
         is_job = self._task is not None and bool(self._task.run)
         self._handle_event(
             lifecycle.ActionInterrupted(reason=reason, keeps_attempt=is_job), container

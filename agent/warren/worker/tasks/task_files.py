@@ -15,6 +15,7 @@ from warren.core.specs import file_references, placeholders, security_specs
 from warren.core.specs.placeholders import NodeFacts
 from warren.core.tasks import secret_variables
 from warren.core.tasks.lifecycle import Event
+from warren.daemon_log import about_task
 from warren.drivers.files.protocols import PlacedFile, TaskFiles
 from warren.drivers.host.protocols import Mount
 from warren.model import registries
@@ -168,7 +169,7 @@ class TaskFileStore:
         try:
             self._driver.remove(task_id)
         except WarrenError as error:
-            log.warning("%s", error)
+            log.warning("%s", error, extra=about_task(task_id))
 
     def task_ids(self) -> frozenset[str]:
         """Returns the IDs of the tasks that have files on this host."""

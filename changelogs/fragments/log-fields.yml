@@ -1,0 +1,3 @@
+---
+minor_changes:
+  - JSON log lines of the daemons have the fields ``service`` and ``task`` if they concern one.
