@@ -5,6 +5,6 @@ ARCHITECTURE.md describes the packages, and each package's docstring describes i
 
 from warren import moved
 
-__version__ = "0.3.0"
+__version__ = "0.4.0"
 
 moved.install()
