@@ -1,13 +1,14 @@
-"""Compares mesh throughput with plain wireguard-go: `python -m tests.bench.mesh [--seconds 5]`.
+"""Measures the mesh's throughput: `python -m tests.bench.mesh [--seconds 5]`.
 
-Two network namespaces on one bridge are configured alternately by the `wg` tool and by the driver,
-which reapplies its configuration every second. It requires root, wireguard-go, wireguard-tools and
-iperf3.
+Two network namespaces on one bridge take turns with three paths: wireguard-go as the driver
+configures it, reapplied every second; wireguard-go as the `wg` tool configures it; and the bridge
+alone. Kernel WireGuard is not measured. It requires root, wireguard-go, wireguard-tools and iperf3.
 """
 
 import argparse
 import asyncio
 import json
+import os
 import statistics
 import subprocess
 import tempfile
@@ -24,7 +25,7 @@ from tests.contract.support.mesh_hosts import Host, peer_of
 from tests.contract.support.namespaces import run
 from tests.contract.support.peers import a_config
 
-TARGET = 0.95
+PLAIN, BARE = "plain wireguard-go", "bare network"
 
 
 def main() -> None:
@@ -33,41 +34,43 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
     namespaces.require("wireguard-go", "wg", "iperf3")
-    bare, ours = [], []
+    print(run("wireguard-go --version").splitlines()[0])
+    rates: dict[str, list[float]] = {path: [] for path in (figures.WARREN, PLAIN, BARE)}
     for _ in range(options.rounds):
-        bare.append(measure(options.seconds, ours=False))
-        ours.append(measure(options.seconds, ours=True))
-        print(f"bare {bare[-1]:6.3f}  mesh {ours[-1]:6.3f} Gbit/s", flush=True)
-    one, other = statistics.median(bare), statistics.median(ours)
-    verdict = "met" if other >= TARGET * one else "MISSED"
-    print(
-        f"mesh throughput {other:.3f} Gbit/s, {other / one:.1%} of bare wireguard-go "
-        f"({one:.3f}); target {TARGET:.0%}: {verdict}"
-    )
-    figures.offer("mesh throughput, compared with bare wireguard-go", 100 * other / one)
+        for path, found in rates.items():
+            found.append(measure(options.seconds, path))
+            print(f"{path}: {found[-1]:.3f} Gbit/s", flush=True)
+    medians = {path: statistics.median(found) for path, found in rates.items()}
+    print(f"the mesh reaches {medians[figures.WARREN] / medians[BARE]:.1%} of the {BARE}")
+    if os.environ.get("WARREN_RECORD"):
+        for path, median in medians.items():
+            figures.record("mesh throughput", path, [median])
+    share = 100 * medians[figures.WARREN] / medians[PLAIN]
+    figures.offer("mesh throughput, compared with bare wireguard-go", share)
 
 
-def measure(seconds: int, *, ours: bool) -> float:
+def measure(seconds: int, path: str) -> float:
     """Returns the throughput of one connection from the first host to the second, in Gbit/s."""
     with tempfile.TemporaryDirectory() as name, namespaces.own_network(), ExitStack() as stack:
         mesh_hosts.make_bridge()
         first, second = (Host(number, stack, Path(name)) for number in (1, 2))
-        if ours:
+        if path == figures.WARREN:
             asyncio.run(mesh_hosts.connect(first, second))
             stack.enter_context(reapplying_config(first, second))
-        else:
-            connect_bare(first, second, Path(name))
+        elif path == PLAIN:
+            connect_plain(first, second, Path(name))
+        address = "192.168.9.2" if path == BARE else "10.86.0.2"
         server = ["ip", "netns", "exec", second.netns, "iperf3", "-s", "-1", "--forceflush"]
         process = subprocess.Popen(server, stdout=subprocess.PIPE, text=True)
         assert process.stdout is not None
         while "listening" not in process.stdout.readline():
             pass
-        said = run(f"iperf3 -c 10.86.0.2 -t {seconds} -J", netns=first.netns)
+        said = run(f"iperf3 -c {address} -t {seconds} -J", netns=first.netns)
         process.communicate()
     return float(json.loads(said)["end"]["sum_received"]["bits_per_second"]) / 1e9
 
 
-def connect_bare(first: Host, second: Host, directory: Path) -> None:
+def connect_plain(first: Host, second: Host, directory: Path) -> None:
     """Connects the hosts manually with `wg` and `ip`."""
     for host, other in ((first, second), (second, first)):
         key = directory / f"mesh{host.number}.key"
