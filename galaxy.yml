@@ -57,6 +57,7 @@ build_ignore:
   - canary-service.yml
   - changelogs/.plugin-cache.yaml
   - changelogs/fragments
+  - CODE_OF_CONDUCT.md
   - collections
   - CONTRIBUTING.md
   - deploy-service.yml
