@@ -123,7 +123,7 @@ def _operation(
     return {
         "post": {
             "operationId": name,
-            "summary": f"{summary} (requires the role operator)",
+            "summary": f"{summary} (requires the role operator, or deployer limited to stacks)",
             "parameters": [{"name": parameter, "in": "path", "required": True, "schema": _TEXT}],
             "requestBody": {"content": {"application/json": {"schema": schema}}},
             "responses": {**success, "default": {"$ref": "#/components/responses/Refused"}},

@@ -17,7 +17,8 @@ export function Terminal({id}) {
     <p class="parent"><${Link} kind="task" name=${id}>${task?.name || "Task"}<//></p>
     <${Title} of=${task ? `Terminal in ${task.name}` : "Terminal"} />
     <${ErrorNotice} error=${error} data=${task} />
-    ${!mayExec && html`<p class="note bad" role="alert">Not allowed: a terminal requires the role operator.</p>`}
+    ${!mayExec && html`<p class="note bad" role="alert">Not allowed: a terminal requires the role operator, or
+      ${" "}deployer limited to stacks.</p>`}
     ${mayExec && task && html`<${Console} task=${task} />`}`;
 }
 
