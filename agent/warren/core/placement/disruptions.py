@@ -32,7 +32,7 @@ from warren.core.placement import (
 from warren.core.placement.headroom import Headroom
 from warren.core.placement.slots import Slot
 from warren.model.nodes import Availability, Node
-from warren.model.rollouts import UpdatePolicy
+from warren.model.rollouts import RolloutPhase, UpdatePolicy
 from warren.model.services import Service, TaskTemplate
 from warren.model.tasks import Health, Nomination, Task, TaskState
 from warren.state.cluster import ClusterState
@@ -238,6 +238,8 @@ class DisruptionBudget:
         return eligibility.silent_nodes(self.state).union(self.unreported)
 
     def _successor_obstacle(self, old: Task, revision: int) -> NoNode | NoImage | None:
+        if _serves(old) and self._shares_slot(old, revision):
+            return NoNode("no room can be kept for it while its slot runs two revisions")
         claim = self._claim(old, revision)
         node = self.room.successor_node(old, claim)
         if isinstance(node, str):
@@ -254,6 +256,14 @@ class DisruptionBudget:
             image=claim.task.template.image,
             error=results.get(pull.key, ""),
         )
+
+    def _shares_slot(self, old: Task, revision: int) -> bool:
+        """Returns whether a task of the other set stays. Only a vacant slot gets a reservation."""
+        rollout = self.service.live_rollout
+        if rollout is None or rollout.backwards or rollout.phase is RolloutPhase.REPLACE:
+            return False
+        tasks = (task for slot in self.slots if slot.number == old.slot for task in slot.wanted)
+        return any(task.node_id and task.revision not in (old.revision, revision) for task in tasks)
 
     def _pulls_for(
         self, old: Task, claim: reservations.Claim, node: Node, results: PullResults
