@@ -229,6 +229,9 @@ fleet-down:
 release: setup ## Build a release into dist/release, if every suite has a pass; TAG=v1.2.3, BUNDLES=1
 	@python -m tools.suites status
 	@tools/release.py $(if $(TAG),--tag $(TAG)) $(if $(BUNDLES),--bundles)
+	@rm -rf dist/apt
+	@if [[ -n $${APT_SIGNING_KEY:-} ]]; then tools/apt_repository.py dist/release dist/apt; \
+	else echo "release: built no APT repository, because APT_SIGNING_KEY is not set" >&2; fi
 
 # Build only the portable bundles and their sources; PUBLISHED=DIR skips them if no package changed.
 release-bundles: setup
@@ -238,8 +241,9 @@ release-bundles: setup
 site: setup $(VENV)/release/.ready
 	@PATH=$(BIN)/../release/bin:$$PATH mkdocs build --quiet --clean
 
-# Test the release artifacts: Galaxy's importer, docs site, packages, image (minutes).
+# Test the release artifacts: Galaxy's importer, docs site, packages, APT repository, formula, image (minutes).
 test-release: setup $(VENV)/release/.ready
+	@tools/apt-install tests/packaging/apt-packages.txt
 	@PATH=$(BIN)/../release/bin:$$PATH $(BIN)/pytest -q -p no:cacheprovider tests/packaging
 
 # Run the modules' tests with ansible-core CORE=2.19.14, or CORE=newest PYTHON=python3.13.

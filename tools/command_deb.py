@@ -1,7 +1,7 @@
-"""Builds a Debian package of the CLI, for users who do not run Ansible.
+"""Builds the Debian packages of the CLI, for users who do not run Ansible.
 
 Debian's gRPC is too old for Warren, so the package bundles its libraries in a private directory.
-They are built for the Python version of one Debian release.
+They are built for the Python version of one Debian release, and for one architecture.
 """
 
 import shutil
@@ -9,10 +9,11 @@ import subprocess
 import sys
 from pathlib import Path
 
-from ansible_collections.warren.core.plugins.module_utils.architectures import MACHINES
+from ansible_collections.warren.core.plugins.module_utils.architectures import MACHINES, SUPPORTED
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_wheels
 
 NUMBERS = {"bookworm": 12, "trixie": 13}
+TARGETS = [(release, architecture) for release in NUMBERS for architecture in SUPPORTED]
 LIBRARY = "usr/lib/warren-cluster"
 PROGRAM = f"""#!/usr/bin/python3 -I
 import sys
@@ -23,13 +24,35 @@ from warren.cli.main import main
 sys.exit(main())
 """
 COMPLETION = "usr/share/bash-completion/completions"
+# A user cannot write bytecode below /usr, and dpkg would not remove the bytecode that root writes.
+SCRIPTS = {
+    "postinst": f"py3compile --package warren-cluster /{LIBRARY}",
+    "prerm": "py3clean --package warren-cluster",
+}
 
 
-def build(wheel: Path, version: str, release: str, work: Path, place: Path) -> Path:
-    """Build the package for `release` in `work`, and put it into `place`."""
-    architecture = _output(["dpkg", "--print-architecture"])
+def build(wheel: Path, version: str, work: Path, place: Path) -> None:
+    """Builds the package of every target in `work`, and puts it into `place`."""
+    for release, architecture in TARGETS:
+        package = place / file_name(version, release, architecture)
+        tree = work / package.stem
+        _install(wheel, release, architecture, tree)
+        _write(tree / "DEBIAN/control", _control(tree, version, release, architecture))
+        for name, command in SCRIPTS.items():
+            _write(tree / "DEBIAN" / name, f"#!/bin/sh\nset -e\n{command}\n", mode=0o755)
+        subprocess.run(  # The default level of compression takes several times as long.
+            ["dpkg-deb", "--root-owner-group", "-z1", "--build", str(tree), str(package)],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
+
+
+def file_name(version: str, release: str, architecture: str) -> str:
+    return f"warren-cluster_{version}+deb{NUMBERS[release]}_{architecture}.deb"
+
+
+def _install(wheel: Path, release: str, architecture: str, tree: Path) -> None:
     python, glibc = bundle_wheels.RELEASES[release]
-    tree = work / "tree"
     argv = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
     argv += ["--target", str(tree / LIBRARY), "--only-binary=:all:", "--no-compile"]
     argv += ["--no-warn-conflicts"]  # pip would check the environment that it runs in.
@@ -45,14 +68,6 @@ def build(wheel: Path, version: str, release: str, work: Path, place: Path) -> P
     _write(tree / "usr/share/doc/warren-cluster/copyright", (root / "LICENSE").read_text())
     _write(tree / COMPLETION / "warren", 'eval "$(warren completion bash)"\n')
     (tree / COMPLETION / "wrn").symlink_to("warren")
-    _write(tree / "DEBIAN/control", _control(tree, version, release, architecture))
-    name = f"warren-cluster_{version}+deb{NUMBERS[release]}_{architecture}.deb"
-    subprocess.run(
-        ["dpkg-deb", "--root-owner-group", "--build", str(tree), str(place / name)],
-        check=True,
-        stdout=subprocess.DEVNULL,
-    )
-    return place / name
 
 
 def _control(tree: Path, version: str, release: str, architecture: str) -> str:
@@ -64,7 +79,7 @@ Version: {version}+deb{NUMBERS[release]}
 Architecture: {architecture}
 Maintainer: The Warren authors
 Installed-Size: {size}
-Depends: python3 (>= {python}), python3 (<< {major}.{int(minor) + 1})
+Depends: python3 (>= {python}), python3 (<< {major}.{int(minor) + 1}), libstdc++6
 Section: admin
 Priority: optional
 Homepage: https://github.com/cuemby/warren-ansible
@@ -78,7 +93,3 @@ def _write(path: Path, text: str, mode: int = 0o644) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text)
     path.chmod(mode)
-
-
-def _output(argv: list[str]) -> str:
-    return subprocess.run(argv, check=True, capture_output=True, text=True).stdout.strip()

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Builds the release artifacts into dist/ for `make release`.
 
-They are the collection, the Python packages, a CLI package for each Debian release, the release
-notes, checksums and, on request, the portable bundles. The release workflow signs and publishes
-them.
+They are the collection, the Python packages, the CLI's Debian packages, the Homebrew formula, the
+release notes, checksums and, on request, the portable bundles. The release workflow signs and
+publishes them.
 """
 
 import argparse
@@ -21,10 +21,9 @@ sys.path[:0] = [str(ROOT), str(ROOT / "collections")]
 
 from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_files, bundle_wheels  # noqa: E402
 
-from tools import command_deb, links, release_bundles  # noqa: E402
+from tools import command_deb, homebrew_formula, links, release_bundles  # noqa: E402
 
 DIST = ROOT / "dist"
-DEBIAN_RELEASES = [each for each in bundle_wheels.RELEASES if each != bundle_files.PORTABLE]
 
 
 def main() -> int:
@@ -72,11 +71,13 @@ def _build(arguments: argparse.Namespace, version: str, place: Path) -> None:
             _announce("the package warren-cluster")
             bundle_wheels.build_agent(ROOT / "agent", work, place)
             (wheel,) = place.glob("*.whl")
-            for release in DEBIAN_RELEASES:
-                _announce(f"the CLI's package for {release}")
-                command_deb.build(wheel, version, release, work / release, place)
+            _announce("the CLI's Debian packages")
+            command_deb.build(wheel, version, work / "debian", place)
             _announce("the package warren-ansible")
             control_node_wheel(work / "control-node", place)
+            _announce("the Homebrew formula")
+            (wheel,) = place.glob("warren_ansible-*.whl")
+            (place / "warren.rb").write_text(homebrew_formula.generate(wheel, version))
         if arguments.bundles or arguments.only == "bundles":
             _announce("the portable bundles")
             changes = release_bundles.build(version, work / "bundles", place, arguments.published)

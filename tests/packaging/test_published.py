@@ -49,19 +49,6 @@ def test_an_execution_environment_gets_what_the_client_needs() -> None:
     assert missing == ["PyYAML>=6"]
 
 
-def test_the_debian_package_has_all_that_the_command_needs(release: Path, tmp_path: Path) -> None:
-    """Unpacks the package for this machine's Debian release into a temporary directory."""
-    number = command_output("sh", "-c", ". /etc/os-release && echo $VERSION_ID").strip()
-    (package,) = release.glob(f"*+deb{number}_*.deb")
-    command_output("dpkg", "--extract", package, tmp_path)
-    command = tmp_path / "usr/bin/warren"
-    command.write_text(command.read_text().replace('"/usr/lib', f'"{tmp_path}/usr/lib'))
-
-    (wheel,) = release.glob("warren_cluster-*.whl")
-    assert command_output(command, "--version") == f"warren {wheel.name.split('-')[1]}\n"
-    assert command_output(command, "service", "--help").startswith("usage: warren service")
-
-
 def test_the_control_node_wheel_runs_playbooks_without_a_checkout(
     release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
