@@ -26,6 +26,8 @@ __all__ = ["endpoint", "manager", "start_manager"]
 
 VERSION = version_of(ROOT)
 PACKAGE = command_deb.file_name(VERSION, "trixie", "arm64")
+CPUS = {"amd64": "max", "arm64": "cortex-a72"}
+"""qemu's models. A newer Arm CPU has pointer authentication, which is slow to emulate."""
 
 
 @pytest.fixture(scope="module")
@@ -85,7 +87,7 @@ def test_apt_selects_a_package_that_runs_with_only_its_dependencies(
     emulator = []
     if (machine := MACHINES[architecture]) != platform.machine():
         shutil.copy(f"/usr/bin/qemu-{machine}-static", root / "qemu")
-        emulator = ["/qemu"]
+        emulator = ["/qemu", "-cpu", CPUS[architecture]]
     (root / "warren.sock").hardlink_to(endpoint.removeprefix("unix://"))
     python = partial(
         command_output,

@@ -6,13 +6,14 @@ It uses no registry. The base image is a minimal Debian of the same release, bui
 import json
 import os
 import shutil
+import sys
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
 import pytest
 import yaml
-from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_debs
+from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_debs, bundle_wheels
 
 from tests.harness.fleet import base
 from tests.harness.in_memory.fixtures import endpoint, manager, start_manager
@@ -21,6 +22,8 @@ from tests.packaging.conftest import ROOT, command_output
 __all__ = ["endpoint", "manager", "start_manager"]
 
 DEFINITION = ROOT / "extensions/awx/execution-environment.yml"
+BASE = yaml.safe_load(DEFINITION.read_text())["images"]["base_image"]["name"]
+RELEASE = BASE.removeprefix("docker.io/library/debian:").removesuffix("-slim")
 TRUSTED = "/etc/ssl/certs/ca-certificates.crt"
 Run = Callable[..., str]
 
@@ -41,7 +44,7 @@ def container(release: Path, buildah: Run, tmp_path_factory: pytest.TempPathFact
     (archive,) = release.glob("warren-core-*.tar.gz")
     shutil.copy(archive, work / "warren-core.tar.gz")
     shutil.copy(DEFINITION, work)
-    make_base(buildah, yaml.safe_load(DEFINITION.read_text())["images"]["base_image"]["name"])
+    make_base(buildah)
     command_output(
         "ansible-builder", "create", "--output-filename", "Containerfile", directory=work
     )
@@ -49,19 +52,18 @@ def container(release: Path, buildah: Run, tmp_path_factory: pytest.TempPathFact
     return buildah("from", "--pull-never", "jobs").strip()
 
 
-def make_base(buildah: Run, name: str) -> None:
+def make_base(buildah: Run) -> None:
     """Builds the base image, with this machine's apt and pip sources."""
-    release = name.removeprefix("docker.io/library/debian:").removesuffix("-slim")
     empty = buildah("from", "scratch").strip()
     root = Path(buildah("mount", empty).strip())
     command_output(
-        "mmdebstrap", "--variant=minbase", "--format=directory", release, root, base.mirror()
+        "mmdebstrap", "--variant=minbase", "--format=directory", RELEASE, root, base.mirror()
     )
     shutil.copy(TRUSTED, root / "etc/trusted.crt")
     index = os.environ.get("PIP_INDEX_URL", "https://pypi.org/simple")
     (root / "etc/pip.conf").write_text(f"[global]\ncert = /etc/trusted.crt\nindex-url = {index}\n")
     buildah("config", "--env", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", empty)
-    buildah("commit", "--quiet", "--rm", empty, name)
+    buildah("commit", "--quiet", "--rm", empty, BASE)
 
 
 @pytest.fixture
@@ -97,6 +99,31 @@ def test_an_inventory_is_read_from_the_cluster(inside: Run, tmp_path: Path) -> N
 
     found = json.loads((tmp_path / "found.json").read_text())
     assert sorted(found["_meta"]["hostvars"]) == inside("warren", "node", "ls", "-q").split() != []
+
+
+def test_the_check_of_the_release_workflow_passes(inside: Run) -> None:
+    checked = inside("warren", "playbook", "site", "-i", "localhost,", "--syntax-check")
+
+    assert "playbook: " in checked
+
+
+def test_arm64_has_every_package_of_the_image(inside: Run, tmp_path: Path) -> None:
+    """The image has no compiler, so every Python package needs a wheel."""
+    debian = inside("apt-mark", "showmanual").split()
+    listed = inside("pip", "list", "--format=freeze", "--exclude=warren-cluster")
+    python, glibc = bundle_wheels.RELEASES[RELEASE]
+    apt = bundle_debs.PrivateApt(tmp_path / "apt", RELEASE, "arm64")
+    apt.prepare()
+
+    missing_in_base = apt.closure(debian)
+    command_output(
+        *(sys.executable, "-m", "pip", "download", "--no-deps", "--dest", tmp_path / "wheels"),
+        *("--only-binary=:all:", f"--python-version={python}", *listed.split()),
+        *(f"--platform={tag}" for tag in bundle_wheels.platforms("aarch64", glibc)),
+    )
+
+    assert any(each.startswith("python3-pip=") for each in missing_in_base)
+    assert list((tmp_path / "wheels").glob("grpcio-*aarch64.whl")) != []
 
 
 def test_hosts_can_be_reached_by_ssh(inside: Run) -> None:
