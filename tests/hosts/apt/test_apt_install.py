@@ -33,6 +33,8 @@ import functools, http.server, ssl
 
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
 context.load_cert_chain("/srv/certificate.pem", "/srv/key.pem")
+# apt with OpenSSL fails if the server closes a connection as HTTP/1.0 does.
+http.server.SimpleHTTPRequestHandler.protocol_version = "HTTP/1.1"
 handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory="/srv/pages")
 server = http.server.ThreadingHTTPServer(("127.0.0.1", 443), handler)
 server.socket = context.wrap_socket(server.socket, server_side=True)
