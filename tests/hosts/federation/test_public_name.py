@@ -1,54 +1,37 @@
 """Tests one public name on both clusters, with the manifests in examples/federation/."""
 
 import subprocess
-from contextlib import suppress
 from datetime import timedelta
 
 import pytest
-from warren.client.waits import wait_service_gone
 from warren.model import manifest
 from warren.model.certificates import AcmeSettings
-from warren.model.clusters import ClusterSpec
-from warren.model.errors import NotFound
 from warren.model.ingress import READY_PATH
 
 from tests.bench import targets
-from tests.harness import ROOT
-from tests.harness.commands import run
 from tests.harness.load.running import Stream, load
-from tests.harness.waiting import wait_until
 from tests.hosts.support import pebble
 from tests.hosts.support.ingress import request_via
-from tests.hosts.support.service_mesh import TIMEOUT, deploy
-from tests.hosts.support.sites import PATIENCE_SECONDS, USES_VM
+from tests.hosts.support.public_name import (
+    HOST,
+    SECRET,
+    SHOP,
+    apply_example,
+    deployed,
+    scale,
+    set_acme,
+    wait,
+)
+from tests.hosts.support.sites import USES_VM
 
-SHOP, HOST, SECRET = "shop", "shop.example", "certificate-shop-example"
 PLAIN, REMOTE = "plain.example", "remote.example"
 RATE = 3 if USES_VM else 50
 """The requests a second of each stream. An emulated ingress node cannot serve 50."""
 
 
-def image(site):
-    """Returns the image of nginx. The listen queue of the example's httpd overflows at `RATE`."""
-    return f"{site.registry}/web:1"
-
-
-def apply_example(site, directory, *options, without=""):
-    """Applies the site's manifest, and returns the output."""
-    text = (ROOT / f"examples/federation/public-name-{site.name}.yml").read_text()
-    path = directory / f"{site.name}.yml"
-    path.write_text(text.replace("registry.example/hello:1", image(site)).replace(without, ""))
-    done = run("warren", "--context", site.name, "apply", "-f", str(path), *options)
-    return done.stdout + done.stderr
-
-
 def put_route(client, name, host, **keys):
     keys = {"name": name, "host": host, "service": SHOP, "tls": "off", **keys}
     client.apply_route(*manifest.parse_route(keys))
-
-
-def set_acme(client, settings):
-    client.apply_cluster(ClusterSpec(acme=settings), ("acme",))
 
 
 def addresses(site):
@@ -87,37 +70,10 @@ def served_certificates(sites, root):
     return found
 
 
-def wait(condition):
-    return wait_until(condition, seconds=PATIENCE_SECONDS)
-
-
 @pytest.fixture(scope="module")
 def clients(peered, tmp_path_factory):
-    """Applies both manifests, and yields the clients of west and east."""
-    directory = tmp_path_factory.mktemp("manifests")
-    with peered.west.client() as west, peered.east.client() as east:
-        try:
-            for site in peered.east, peered.west:
-                run("tests/harness/images/web/build.sh", site.registry)
-                apply_example(site, directory)
-            wait(lambda: west.get_import(SHOP).peering and east.get_import(SHOP).peering)
-            yield west, east
-        finally:
-            for client in west, east:
-                print(*client.list_certificates(), sep="\n")
-                remove_objects(client)
-
-
-def remove_objects(client):
-    for name in "plain", "remote":
-        client.delete_route(name)
-    for name in SHOP, "far-shop":
-        client.delete_import(name)
-    with suppress(NotFound):
-        client.delete_service(SHOP)
-    wait_service_gone(client, SHOP, timeout=TIMEOUT)
-    for name in SECRET, "acme-account":
-        client.delete_secret(name)
+    with deployed(peered, tmp_path_factory.mktemp("manifests")) as both:
+        yield both
 
 
 @pytest.mark.parametrize("name", ["east", "west"])
@@ -131,10 +87,10 @@ def test_a_route_fails_over_and_back_without_a_reload_or_a_lost_request(peered, 
     streams = [Stream(urls=urls, rate=RATE, host=PLAIN, mode=mode) for mode in ("new", "keep")]
 
     with load(streams) as report:
-        deploy(client, {"name": SHOP, "image": image(site), "replicas": 0})
+        scale(site, 0)
         wait(lambda: readiness(site, PLAIN) == {"503"})
         failed_over = responders(site, PLAIN)
-        deploy(client, {"name": SHOP, "image": image(site), "replicas": 1})
+        scale(site, 1)
         wait(lambda: readiness(site, PLAIN) == {"200"})
 
     print(f"\n  {report}")
