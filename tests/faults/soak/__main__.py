@@ -1,6 +1,7 @@
 """Runs a soak test on five new hosts, and exits with code 1 if a check fails."""
 
 import argparse
+import os
 import signal
 import sys
 import time
@@ -10,7 +11,7 @@ from warren.client.connection import ConnectionOptions, resolve
 from tests.faults.soak import cluster
 from tests.faults.soak.cluster import CLUSTER, NAME, say
 from tests.faults.soak.run import FULL_MINUTES, Run
-from tests.harness import ROOT
+from tests.harness import ROOT, backup_storage, commands, receivers
 from tests.harness.cluster import use_test_contexts
 from tests.harness.fleet import locks
 
@@ -19,14 +20,21 @@ def main() -> int:
     options = _options()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     use_test_contexts()
+    os.environ["PATH"] = commands.run(
+        "tools/require-program", "rclone", "rclone>=1.68"
+    ).stdout.strip()
     directory = ROOT / "dist" / "soak" / time.strftime("%Y%m%d-%H%M%S")
     with locks.held(f"{NAME}-run"):
         try:
             cluster.start(vm=options.vm == 1, reuse=options.keep)
             directory.mkdir(parents=True)
             say(f"the samples, the journals and the report are in {directory}")
-            run = Run(resolve(ConnectionOptions(context=NAME)), directory)
-            return 0 if run.carry_out(options.minutes, options.seed) else 1
+            with (
+                backup_storage.s3(CLUSTER.directory / "s3", CLUSTER.gateway) as bucket,
+                receivers.http_receiver(CLUSTER.gateway, receivers.HTTP_PORT) as receiver,
+            ):
+                run = Run(resolve(ConnectionOptions(context=NAME)), directory, bucket, receiver)
+                return 0 if run.carry_out(options.minutes, options.seed) else 1
         finally:
             if not options.keep:
                 CLUSTER.remove()

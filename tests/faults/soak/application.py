@@ -7,7 +7,8 @@ HTTPS ──▶ front (on every node) ──mutual TLS──▶ api (always in a
 import itertools
 import secrets
 from collections import Counter
-from contextlib import suppress
+from collections.abc import Callable
+from contextlib import AbstractContextManager, suppress
 from typing import Any
 
 from warren.client import rollouts, volumes
@@ -21,9 +22,12 @@ from warren.model.secrets import SecretSpec
 
 from tests.faults.soak.cluster import ETCD_IMAGE, IMAGE, PATIENCE, SPARED, patiently
 from tests.harness import certificate_files, etcd_service
+from tests.hosts.support import floating_addresses
 
 SITE = certificate_files.HOST
 SERVICES = ("etcd", "api", "front", "web")
+ANYWHERE = ("api", "front", "web", "report")
+"""The services that can have a task on any host."""
 STRATEGIES: dict[str, dict[str, Any]] = {
     "rolling": {},
     "canary": {"steps": [{"weight": 30, "duration": "10s"}]},
@@ -39,10 +43,12 @@ ACTIVITY = (
 
 
 class Application:
-    def __init__(self, client: Client) -> None:
+    def __init__(
+        self, client: Client, bad_rollout: Callable[[str], AbstractContextManager[None]]
+    ) -> None:
         self.activity: Counter[str] = Counter()
         self.ca = certificate_files.a_pair("soak-ca")
-        self._client = client
+        self._client, self._bad_rollout = client, bad_rollout
         self._versions = itertools.count(1)
         self._changes = itertools.cycle(CHANGES)
         self._replicas, self._succeeded = 1, set[int]()
@@ -59,11 +65,15 @@ class Application:
         if change == "secret":
             self._change_certificate()
             self._store("password", secrets.token_bytes())
+            state = self._wait_rollout()
         elif change == "crashing":
-            self._apply(_api(next(self._versions), "rolling") | {"command": ["false"]})
+            with self._bad_rollout("api"):
+                self._apply(_api(next(self._versions), "rolling") | {"command": ["false"]})
+                state = self._wait_rollout()
         else:
             self._apply(_api(next(self._versions), change))
-        self.activity[f"{change} rollouts {self._wait_rollout().value}"] += 1
+            state = self._wait_rollout()
+        self.activity[f"{change} rollouts {state.value}"] += 1
 
     def unfinished_rollout(self) -> list[str]:
         """Rolls out one more version, which must succeed now that the faults have ended."""
@@ -132,9 +142,12 @@ def _server(name: str, **keys: Any) -> dict[str, Any]:
 
 def _front() -> dict[str, Any]:
     """No fault kills these tasks alone, so that the spared hosts' proxies run throughout."""
-    route = {"host": SITE, "path": "/call", "tls_secret": "site"}
+    routes = [
+        {"host": SITE, "path": "/call", "tls_secret": "site"},
+        {"host": floating_addresses.HOST_NAME, "tls": "off"},
+    ]
     mesh = {"proxy": True, "allow_from": ["front"]}
-    return _server("front", mode="global", routes=[route], env={"LONG_LIVED": "1"}, **mesh)
+    return _server("front", mode="global", routes=routes, env={"LONG_LIVED": "1"}, **mesh)
 
 
 def _api(version: int, strategy: str) -> dict[str, Any]:
@@ -152,12 +165,14 @@ def _api(version: int, strategy: str) -> dict[str, Any]:
 
 
 def _web() -> dict[str, Any]:
-    autoscale = {"max": 4, "requests_per_second": 3, "scale_down_window": "30s"}
+    """Never reaches its maximum, which would be a problem that no fault explains."""
+    autoscale = {"max": 10, "requests_per_second": 3, "scale_down_window": "30s"}
     return _server("web", routes=[{"host": SITE, "tls_secret": "site"}], autoscale=autoscale)
 
 
 def _report() -> dict[str, Any]:
-    job = {"schedule": "* * * * *", "concurrency": "forbid", "history": 5}
+    """Never skips a run, which would stay a problem for a day."""
+    job = {"schedule": "* * * * *", "concurrency": "allow", "history": 5}
     return {"name": "report", "image": IMAGE, "mode": "job", "command": ["date"], "job": job}
 
 

@@ -15,6 +15,7 @@ from tests.harness import etcd_service
 from tests.harness.cluster import FOR_EMULATED_CPUS, Cluster
 from tests.harness.commands import run
 from tests.harness.fleet import fleets
+from tests.hosts.support import floating_addresses
 
 NAME = "soak"
 MANAGERS = ("m1", "m2", "m3")
@@ -25,6 +26,9 @@ SPARED = ("m1", "w1")
 GATEWAY_PORT = 7442
 NODE_DOWN_SECONDS = 45
 SANDBOX_RESERVE = 1
+FLOATING_ADDRESS = floating_addresses.address_of(Cluster(name=NAME))
+BACKUP_TARGET = "offsite"
+STACKS = {"shop": {"shared": {"backup_targets": [BACKUP_TARGET]}}, "wiki": {}}
 CLUSTER = Cluster(
     name=NAME,
     managers=MANAGERS,
@@ -33,6 +37,10 @@ CLUSTER = Cluster(
         **FOR_EMULATED_CPUS,
         "warren_cluster_node_down_after": f"{NODE_DOWN_SECONDS}s",
         "warren_ingress": True,
+        # Otherwise the address would soon stay on a spared host.
+        "warren_ingress_addresses": [{"address": FLOATING_ADDRESS, "prefer": "m2"}],
+        "warren_backups": True,
+        "warren_stacks": STACKS,
         "warren_gateway_port": GATEWAY_PORT,
         "warren_sandbox_reserve": SANDBOX_RESERVE,
     },
@@ -75,5 +83,8 @@ def say(text: str) -> None:
 
 def _push_images() -> None:
     run(sys.executable, "tests/harness/images/mesh_app/build.py", IMAGE)
+    run("tests/harness/images/postgres/build.sh", CLUSTER.registry, "official")
+    programs = ("mariadb", "redis", "uploads")
+    run("tests/harness/images/applications/build.sh", CLUSTER.registry, *programs)
     with tempfile.TemporaryDirectory() as directory:
         etcd_service.push_image(ETCD_IMAGE, Path(directory))

@@ -2,8 +2,8 @@
 
 import time
 from collections import Counter
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import timedelta
 from typing import assert_never
@@ -18,14 +18,17 @@ from tests.contract.support.manager_processes import wait_until
 from tests.faults.chaos.health import wait_healthy
 from tests.faults.chaos.hosts import TABLE, UNIT, Hosts, find_pid
 from tests.faults.soak.cluster import CLUSTER, NODE_DOWN_SECONDS, PATIENCE, SPARED, patiently
-from tests.faults.soak.plan import Fault, Kind
+from tests.faults.soak.plan import Disturbance, Fault, Kind
 
 WORKER = "warren-worker"
 SHORT = (3.0, 10.0)
-LONG = (NODE_DOWN_SECONDS + 5.0, NODE_DOWN_SECONDS + 20.0)
-"""The range of seconds after which a silent node's tasks have been replaced."""
+LONG = (NODE_DOWN_SECONDS + 5.0, NODE_DOWN_SECONDS + 65.0)
+"""The range of seconds after which a silent node's tasks have been replaced. In its upper half,
+the node must be notified.
+"""
+PROGRAMS = "python3 -m server|/usr/bin/etcd|postgres|mariadbd|redis-server|[^ ]* /usr/bin/gunicorn"
 KILL_TASKS = (
-    "for pid in $(pgrep -f '^(python3 -m server|/usr/bin/etcd)'); do "
+    f"for pid in $(pgrep -f '^({PROGRAMS})'); do "
     "grep -qz ^LONG_LIVED= /proc/$pid/environ || kill -KILL $pid; done; true"
 )
 
@@ -34,21 +37,44 @@ class Faults:
     def __init__(self, hosts: Hosts, connection: Connection) -> None:
         self.kills: Counter[tuple[str, str]] = Counter()
         """How often each (host, unit) was killed."""
+        self._disturbances: list[Disturbance] = []
         self._hosts, self._connection = hosts, connection
         self._client = Client(connection, timeout=30.0)
 
-    def inject(self, fault: Fault) -> None:  # noqa: C901 - it has one case for each kind
-        host = fault.host
+    def inject(self, fault: Fault) -> None:
+        if fault.kind is Kind.NONE:
+            _hold(fault, SHORT)
+            return
+        if fault.kind is Kind.LEADER_KILLED:
+            self.elect(lambda leader: leader not in SPARED)
+        host = fault.host or self._leader()
+        with self._recorded(fault.kind, host):
+            self._disturb(fault, host)
+        if fault.kind is Kind.POWER_CUT:
+            CLUSTER.fleet("start", host)
+
+    def take_disturbances(self) -> list[Disturbance]:
+        """Returns what has been done to the hosts since the last call, including for elections."""
+        taken, self._disturbances = self._disturbances, []
+        return taken
+
+    @contextmanager
+    def _recorded(self, kind: Kind, host: str) -> Iterator[None]:
+        began = time.monotonic()
+        yield
+        done = Disturbance(kind=kind, host=host, began=began, ended=time.monotonic())
+        self._disturbances.append(done)
+
+    def _disturb(self, fault: Fault, host: str) -> None:
+        assert fault.kind is not Kind.NONE
         match fault.kind:
-            case Kind.NONE:
-                _hold(fault, SHORT)
             case Kind.LEADER_KILLED:
-                self._kill(self.elect(lambda leader: leader not in SPARED), UNIT)
+                self._kill(host, UNIT)
             case Kind.LEADER_FROZEN:
-                with self._hosts.suspended(self._leader(), UNIT):
+                with self._hosts.suspended(host, UNIT):
                     _hold(fault, SHORT)
             case Kind.LEADER_PARTITIONED:
-                self._partition(self._leader(), fault, SHORT)
+                self._partition(host, fault, SHORT)
             case Kind.WORKER_KILLED:
                 self._kill(host, WORKER)
             case Kind.WORKER_FROZEN:
@@ -59,7 +85,6 @@ class Faults:
             case Kind.POWER_CUT:
                 CLUSTER.fleet("kill", host)
                 _hold(fault, (SHORT[0], LONG[1]))
-                CLUSTER.fleet("start", host)
             case Kind.TASK_KILLED:
                 self._hosts.run(host, KILL_TASKS)
             case Kind.CONTAINERD_RESTARTED:
@@ -77,7 +102,7 @@ class Faults:
         for _ in range(30):
             if is_wanted(leader := self._leader()):
                 return leader
-            with self._hosts.suspended(leader, UNIT):
+            with self._recorded(Kind.LEADER_FROZEN, leader), self._hosts.suspended(leader, UNIT):
                 self._wait_successor(leader)
             wait_healthy(self._connection)
         raise RuntimeError("the wanted manager won none of 30 elections")

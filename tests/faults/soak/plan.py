@@ -35,6 +35,19 @@ class Fault:
     """A number from 0 to 1 that selects the duration within the kind's range."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Disturbance:
+    """What was done to a host, and when. Times are on the monotonic clock."""
+
+    kind: Kind
+    host: str
+    began: float
+    ended: float
+
+    def __str__(self) -> str:
+        return f"{self.kind.value} {self.host} for {self.ended - self.began:.0f} s"
+
+
 def faults(seed: int, hosts: Sequence[str], spared: Sequence[str]) -> Iterator[Fault]:
     """Yields rounds that have every kind once. Each kind takes its possible hosts in turn."""
     chance = random.Random(seed)

@@ -9,6 +9,7 @@ from pathlib import Path
 UNIT = re.compile(r"/system\.slice/(containerd|warren-\w+)\.service\b")
 PROXY = re.compile(r"[^\0]*haproxy\0.*/run/warren/proxy/")
 MOUNT = re.compile(r" /(?:run|var/lib)/(?:containerd|warren|netns)/")
+HAIRPIN = re.compile(r"set hairpin \{.*?\n\t\}", re.DOTALL)
 CRI = "/var/lib/containerd/io.containerd.grpc.v1.cri"
 DIRECTORIES = (
     *("/var/lib/warren/*", "/var/log/warren/*", "/run/warren"),
@@ -65,8 +66,9 @@ def disk():
 
 def objects():
     """Counts what tasks create on a host, and what must disappear with them."""
-    # The counters of dropped packets stay. There is at most one for each of the node's addresses.
-    rules = output("nft", "list", "ruleset").splitlines()
+    # The counters of dropped packets and the elements of the set `hairpin` stay. There is at most
+    # one of each for each of the node's addresses.
+    rules = HAIRPIN.sub("", output("nft", "list", "ruleset")).splitlines()
     return {
         "containers": count(f"{CRI}/containers/*") + count(f"{CRI}/sandboxes/*"),
         "network namespaces": count("/run/netns/*"),

@@ -1,8 +1,12 @@
 """Judges what a run has recorded. Each function is pure, and returns one line per failure."""
 
+import itertools
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence, Set
+from dataclasses import dataclass
+
+from warren.model.backups import BackupPhase, BackupRun
 
 from tests.faults.soak import trends
 from tests.faults.soak.trends import Sample, Trend
@@ -10,6 +14,71 @@ from tests.faults.soak.trends import Sample, Trend
 DAEMONS = ("warren-manager", "warren-worker", "containerd", "warren-edge", "warren-dns")
 _RESTART = re.compile(r"systemd\[1\]: ([\w-]+)\.service: Scheduled restart job")
 _TRACEBACK = re.compile(r"Traceback \(most recent call last\)|Fatal Python error|\]: panic: ")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Write:
+    """A record that was sent to an application once. It may be stored even if unacknowledged."""
+
+    record: str
+    sent_at: float
+    acknowledged_at: float | None = None
+
+
+def lost_records(
+    writes: Mapping[str, Sequence[Write]], stored: Mapping[str, Sequence[str]]
+) -> list[str]:
+    """Finds the tasks that lack an acknowledged record, have one twice, or acknowledged none."""
+    found = []
+    for task, own in writes.items():
+        counts = Counter(stored[task])
+        acknowledged = [each.record for each in own if each.acknowledged_at]
+        if not acknowledged:
+            found.append(f"{task} acknowledged no write")
+        if lost := [record for record in acknowledged if record not in counts]:
+            found.append(f"{task} lacks {len(lost)} of {len(acknowledged)} records, from {lost[0]}")
+        found += [f"{task} has {record} {n} times" for record, n in counts.items() if n > 1]
+    return found
+
+
+def wrong_restore(
+    writes: Sequence[Write], restored: Sequence[str], copied: tuple[float, float]
+) -> list[str]:
+    """Finds how restored records differ from those at any time in which the backup ran."""
+    before = {w.record for w in writes if w.acknowledged_at and w.acknowledged_at < copied[0]}
+    possible = {each.record for each in writes if each.sent_at <= copied[1]}
+    differences = {"lacks": before - set(restored), "has": set(restored) - possible}
+    return [
+        f"the restored volume wrongly {verb} {len(records)} records, such as {min(records)}"
+        for verb, records in differences.items()
+        if records
+    ]
+
+
+def failed_runs(name: str, runs: Iterable[BackupRun]) -> list[str]:
+    """Finds the backups and restore tests that have failed. None should, whatever the fault."""
+    return [f"{name}: {run.summary}" for run in runs if run.phase is BackupPhase.FAILED]
+
+
+def gaps(what: str, times: Iterable[float], span: tuple[float, float], most: float) -> list[str]:
+    """Finds the periods of more than `most` seconds in a span in which something did not happen."""
+    began, ended = span
+    points = [began, *sorted(at for at in times if began < at < ended), ended]
+    return [
+        f"no {what} for {later - at:.0f} s, from second {at - began:.0f}"
+        for at, later in itertools.pairwise(points)
+        if later - at > most
+    ]
+
+
+def overstepped(
+    forbidden: Iterable[str], refused: Mapping[str, int], not_refused: Set[str]
+) -> list[str]:
+    """Finds what a limited credential could do outside its stacks, or was never seen to fail at."""
+    return [
+        *(f"it could {what}" for what in sorted(not_refused)),
+        *(f"it was never refused to {what}" for what in forbidden if not refused.get(what)),
+    ]
 
 
 def lost_keys(acknowledged: Set[str], stored: Mapping[int, Set[str]]) -> list[str]:

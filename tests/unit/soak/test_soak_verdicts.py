@@ -1,16 +1,79 @@
 """The verdicts of a soak test, each with a record that fails it."""
 
+from datetime import UTC, datetime
 from typing import Any
+
+from warren.model.backups import BackupPhase, BackupRun
 
 from tests.faults.soak import verdicts
 from tests.faults.soak.trends import Sample
+from tests.faults.soak.verdicts import Write
 
 RESTART = "m2 systemd[1]: warren-worker.service: Scheduled restart job, restart counter is at 1.\n"
+WRITES = (
+    Write(record="early", sent_at=1, acknowledged_at=2),
+    Write(record="unacknowledged", sent_at=3),
+    Write(record="concurrent", sent_at=9, acknowledged_at=11),
+    Write(record="late", sent_at=21, acknowledged_at=22),
+)
 
 
 def a_sample(host: str = "w1", **parts: Any) -> Sample:
     empty: dict[str, Any] = {"daemons": {}, "disk": {}, "objects": {}, "retained": {}}
     return Sample(at=0, host=host, leads=False, **empty | parts)
+
+
+def test_an_application_must_have_every_acknowledged_record_once() -> None:
+    complete = ["early", "concurrent", "late"]
+
+    assert verdicts.lost_records({"db": WRITES}, {"db": complete}) == []
+    assert verdicts.lost_records({"db": WRITES}, {"db": ["early", "early", "late"]}) == [
+        "db lacks 1 of 3 records, from concurrent",
+        "db has early 2 times",
+    ]
+
+
+def test_an_application_that_never_worked_cannot_pass() -> None:
+    assert verdicts.lost_records({"db": WRITES[1:2]}, {"db": []}) == ["db acknowledged no write"]
+
+
+def test_a_restore_has_all_records_from_before_its_backup_and_none_from_after_it() -> None:
+    copied = (10, 20)
+
+    assert verdicts.wrong_restore(WRITES, ["early"], copied) == []
+    assert verdicts.wrong_restore(WRITES, ["early", "unacknowledged", "concurrent"], copied) == []
+    assert verdicts.wrong_restore(WRITES, ["late"], copied) == [
+        "the restored volume wrongly lacks 1 records, such as early",
+        "the restored volume wrongly has 1 records, such as late",
+    ]
+
+
+def test_no_backup_may_fail() -> None:
+    runs = [
+        BackupRun(id="", phase=phase, started_at=datetime.now(UTC), message="no route")
+        for phase in (BackupPhase.SUCCEEDED, BackupPhase.POSTPONED, BackupPhase.FAILED)
+    ]
+
+    assert verdicts.failed_runs("uploads", runs) == ["uploads: backup failed: no route"]
+
+
+def test_a_gap_counts_at_the_start_in_the_middle_and_at_the_end() -> None:
+    assert verdicts.gaps("response", [110, 120], (100, 130), most=10) == []
+    assert verdicts.gaps("response", [99, 111, 112, 124, 141], (100, 140), most=10) == [
+        "no response for 11 s, from second 0",
+        "no response for 12 s, from second 12",
+        "no response for 16 s, from second 24",
+    ]
+
+
+def test_a_limited_credential_must_be_refused_each_time_and_at_least_once() -> None:
+    forbidden = ("read", "write")
+
+    assert verdicts.overstepped(forbidden, {"read": 1, "write": 9}, set()) == []
+    assert verdicts.overstepped(forbidden, {"write": 9}, {"write"}) == [
+        "it could write",
+        "it was never refused to read",
+    ]
 
 
 def test_every_replica_must_have_every_acknowledged_key() -> None:
