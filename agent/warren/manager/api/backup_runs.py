@@ -53,7 +53,15 @@ class BackupRunsApi:
         def plan(state: ClusterState) -> tuple[BackupPlan, Command | None]:
             return _begun(requests.backup(state, request.name, action, now, run_id), request.create)
 
-        return await self._write(plan, caller, dry_run=request.dry_run)
+        try:
+            return await self._write(plan, caller, dry_run=request.dry_run)
+        except FailedPrecondition:
+            # A scheduled run may have entered the log first. The client then waits for its end.
+            current, command = plan(self._context.store.state)
+            if command is not None:
+                raise
+            response: warren_pb2.BackupPlan = convert.to_message(current)
+            return response
 
     async def restore_volume(
         self, request: warren_pb2.RestoreVolumeRequest, caller: ApiCaller

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 import yaml
+from warren.manager.api import writes
 from warren.model.backups import BackupStep
 from warren.testing.builders import NOON
 
@@ -103,6 +104,28 @@ def test_a_backup_follows_the_one_in_progress(
 
     assert detached == CliResult(1, "", "warren: volume data: another backup is in progress\n")
     assert planned.out == "volume data: restore test starts (dry run)\n"
+    assert "backup succeeded with snapshot 22222222" in followed.out
+
+
+def test_a_backup_follows_a_run_that_began_after_it_was_planned(
+    warren: Run, manager: InMemoryManager, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    commit = writes._commit
+
+    async def commit_second(context, caller, command, attempt):
+        monkeypatch.setattr(writes, "_commit", commit)
+        (begin,) = command.commands
+        await context.store.commit(replace(begin, run=replace(begin.run, id="scheduled")))
+        return await commit(context, caller, command, attempt)
+
+    monkeypatch.setattr(writes, "_commit", commit_second)
+    manager.hosts.backups.finishes = False
+    finish = lambda _: setattr(manager.hosts.backups, "finishes", True)  # noqa: E731
+    monkeypatch.setattr("warren.cli.common.print_stderr", finish)
+
+    followed = warren("volume", "backup", "data")
+
+    assert followed.code == 0
     assert "backup succeeded with snapshot 22222222" in followed.out
 
 
