@@ -25,7 +25,7 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
                 unheard_holders.add(report.address)
     for address, reports in current.items():
         subject = Subject(Kind.ADDRESS, address)
-        yield from _holders(subject, reports, now, has_unheard=address in unheard_holders)
+        yield from _holders(state, subject, reports, now, has_unheard=address in unheard_holders)
         for name, report in sorted(reports.items()):
             if report.problem:
                 grade = subject.critical if report.held else subject.warning
@@ -36,7 +36,12 @@ def find(state: ClusterState, now: datetime) -> Iterator[Problem]:
 
 
 def _holders(
-    subject: Subject, reports: Mapping[str, FloatingAddress], now: datetime, *, has_unheard: bool
+    state: ClusterState,
+    subject: Subject,
+    reports: Mapping[str, FloatingAddress],
+    now: datetime,
+    *,
+    has_unheard: bool,
 ) -> Iterator[Problem]:
     since = max((each.since for each in reports.values()), default=None)
     if since is not None and now - since < SETTLING:
@@ -44,7 +49,9 @@ def _holders(
     holders = sorted(name for name, each in reports.items() if each.held)
     # A working standby would have taken over, unless only the worker of the holder is down.
     is_still_held = has_unheard and any(not each.problem for each in reports.values())
-    if len(holders) > 1:
+    # The report of a holder that has lost its power stands until the node is down.
+    assert state.cluster is not None
+    if len(holders) > 1 and since and now - since >= SETTLING + state.cluster.spec.node_down_after:
         advice = "allow VRRP (IP protocol 112) between them"
         yield subject.critical(f"is held by {' and '.join(holders)}; {advice}", since)
     elif not holders and not is_still_held:

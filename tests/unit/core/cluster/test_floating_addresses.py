@@ -1,6 +1,7 @@
 """Tests the priorities for floating addresses, their problems, and their part in a drain."""
 
 from dataclasses import replace
+from datetime import timedelta
 
 import pytest
 from warren.core.cluster.floating_addresses import DRAINED, ISOLATED, penalty
@@ -64,6 +65,13 @@ def test_lists_the_problems_that_outlast_a_failover(nodes: list[Node], expected:
 
     assert [f"{each.severity.value}: {each.message}" for each in found] == expected
     assert {(each.kind.value, each.name) for each in found} <= {("address", "192.0.2.100")}
+
+
+def test_a_holder_that_may_be_dead_is_no_second_holder_until_it_would_be_down() -> None:
+    successor = a_floating_node("w2", held=True)
+    state = a_state(nodes=[HOLDER, successor], node_down_after=timedelta(seconds=60))
+
+    assert [len(list(problems.find(state, at(seconds)))) for seconds in (70, 80)] == [0, 1]
 
 
 def test_a_drain_announces_the_move_and_waits_for_it() -> None:
