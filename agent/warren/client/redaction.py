@@ -53,7 +53,7 @@ vip vip_network volume_drivers voter waiting waiting_for waits_for warnings warr
 with working_dir capacity extra_task_networks network network_warnings networks used
 alarms endpoints engine error etcd manager prefix quota_bytes store
 gpus groups withheld
-custom_volume_drivers local pending resizable traits
+custom_volume_drivers exclusive local pending resizable traits
 features depends_on
 challenge dns_zones wildcards
 ca_peerings_left

@@ -18,6 +18,8 @@ class DriverTraits:
     """True if volumes require the option `size`, which can be increased later."""
     options: tuple[str, ...] = ()
     """The names of the valid options. If empty, the driver validates them when it mounts."""
+    exclusive: bool = False
+    """True if the driver lets one node at a time mount a volume, and fences a node that is gone."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

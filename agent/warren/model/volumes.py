@@ -105,7 +105,10 @@ class VolumeSpec:
 
 
 class DataState(Enum):
-    """Whether a local volume has held data. One that has is never created again."""
+    """Whether a volume has held data. One that has is never created again.
+
+    A volume that is not local is only ever UNKNOWN, or PRESUMED if a program has mounted it.
+    """
 
     UNKNOWN = "unknown"
     """Nothing is recorded, because the volume has no node or an older release has stored it."""

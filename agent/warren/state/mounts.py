@@ -6,7 +6,8 @@
   that does not mount the volume read-only. The task of a one-off job does not count, and
   `core/specs/one_off_specs.py` limits it to local volumes, where it is on the writer's node.
 - If the writer was LOST, the next writer goes to the same node, whose worker makes sure
-  that the first has stopped. Otherwise a user must release the volume.
+  that the first has stopped. Otherwise a user must release the volume, unless its driver is
+  exclusive and so keeps a second node out by itself.
 - No task is placed with a volume from the time that a move stops its tasks until the move ends.
 - No task is placed with a volume that is held, or whose data is missing.
 
@@ -160,6 +161,8 @@ def bindings(state: ClusterState, template: TaskTemplate) -> tuple[VolumeBinding
             continue
         lost = ""
         if not volume.is_local:
+            if volume.traits is not None and volume.traits.exclusive:
+                continue
             writer = (
                 _last_writer(state, volume) if needs_exclusive_write(volume, template) else None
             )

@@ -74,6 +74,7 @@ from warren.model.services import (
 )
 from warren.model.sidecars import Sidecar
 from warren.model.tasks import Nomination, Preemption, Task, TaskStatus
+from warren.model.volume_drivers import DriverTraits
 from warren.model.volumes import MountSpec, Volume, VolumeSpec
 from warren.state.cluster import ClusterState
 
@@ -229,6 +230,7 @@ FIELDS_SINCE: dict[tuple[type, str], int] = {
     (Volume, "move"): 6,
     (Volume, "leftovers"): 6,
     (Volume, "traits"): 6,
+    (DriverTraits, "exclusive"): 7,
     **{(Volume, name): 7 for name in ("data", "copies", "hold", "backups")},
     (NodeDescription, "custom_volume_drivers"): 6,
     (NodeStatus, "silent_since"): 6,

@@ -69,6 +69,7 @@ def check(state: ClusterState, spec: VolumeSpec) -> None:
     stored = state.volumes.get(spec.name)
     if stored is not None:
         _check_changes(stored, spec)
+        volume_drivers.check_sharing(spec, stored.traits)
         if not spec.shared:
             mount_specs.check_sharing(state, replace(stored, spec=spec))
         return
@@ -76,6 +77,7 @@ def check(state: ClusterState, spec: VolumeSpec) -> None:
     traits = volume_drivers.traits_for(state, spec)
     if traits is not None:
         volume_drivers.check_options(spec, traits)
+        volume_drivers.check_sharing(spec, traits)
     if not spec.node:
         return
     if spec.driver != LOCAL and not (traits is not None and traits.local):

@@ -1,10 +1,13 @@
-"""Decides which local volumes have held data, and which of them have lost it.
+"""Decides which volumes have held data, and which of them have lost it.
 
     UNKNOWN -> NEW or PRESUMED    when the volume has a node, by the history of its tasks
     any     -> PRESENT, MISSING   when its node reports that
 
 Only a release makes a volume NEW again. The history is needed because releases before 0.4.0 have
 recorded nothing, and the directory may be gone before a worker can report it.
+
+A volume that is not local becomes PRESUMED when any node reports that a program has mounted it.
+Only that program can tell whether its data is missing.
 """
 
 from collections import defaultdict
@@ -37,11 +40,14 @@ def records(
         for name, _, copy_id in (each.partition(".") for each in report.found):
             copies[name].add(VolumeCopy(node=node, id=copy_id))
     silent = {node.spec.name for node in state.nodes.values() if node.id not in names}
+    mounted = {each for node_id in names for each in reports[node_id].mounted}
     for name, volume in state.volumes.items():
-        if not volume.is_local or not volume.node_id or volume.removing:
+        if volume.removing or (volume.is_local and not volume.node_id):
             continue
         data = reported.get((volume.node_id, volume.directory), volume.data)
-        if data is DataState.UNKNOWN:
+        if not volume.is_local:
+            data = DataState.PRESUMED if volume.directory in mounted else volume.data
+        elif data is DataState.UNKNOWN:
             is_used = volume.version <= recorded_since and has_held_data(state, volume)
             data = DataState.PRESUMED if is_used else DataState.NEW
         found: tuple[VolumeCopy, ...] = ()

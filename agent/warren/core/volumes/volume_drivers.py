@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator
+from dataclasses import replace
 
 from warren.model.errors import FailedPrecondition, InvalidInput
 from warren.model.nodes import Node, NodeDescription
@@ -55,6 +56,15 @@ def check_options(spec: VolumeSpec, traits: DriverTraits) -> None:
         parse_size(spec.options[SIZE], f"{path}.{SIZE}")
 
 
+def check_sharing(spec: VolumeSpec, traits: DriverTraits | None) -> None:
+    """Raises InvalidInput for a shared volume that only one node can mount."""
+    if spec.shared and traits is not None and traits.exclusive:
+        message = (
+            f"is not valid for driver {spec.driver}, which mounts a volume on one node at a time"
+        )
+        raise InvalidInput(message, path=f"{spec.name}.shared")
+
+
 def is_resize(stored: Volume, spec: VolumeSpec) -> bool:
     """Returns True if only the size differs in the options. Raises InvalidInput if it shrinks."""
     if stored.traits is None or not stored.traits.resizable or SIZE not in spec.options:
@@ -79,6 +89,14 @@ def without_programs(node: NodeDescription) -> tuple[str, ...]:
     """Returns the drivers that a manager of an older release can schedule correctly."""
     programs = {each.name for each in node.custom_volume_drivers if each.traits or each.pending}
     return tuple(name for name in node.volume_drivers if name not in programs or name == LOCAL)
+
+
+def without_exclusive(node: NodeDescription) -> tuple[DriverStatus, ...]:
+    """Returns the statuses without the trait that a manager of release 0.3.0 lacks."""
+    return tuple(
+        replace(each, traits=each.traits and replace(each.traits, exclusive=False))
+        for each in node.custom_volume_drivers
+    )
 
 
 def _status(node: Node, name: str) -> DriverStatus:

@@ -67,6 +67,7 @@ _DOWNGRADES: tuple[Callable[[NodeDescription], NodeDescription], ...] = (
         public_address="",
         keepalive_peers="",
         floating_addresses=(),
+        custom_volume_drivers=volume_drivers.without_exclusive(node),
     ),
     lambda node: replace(
         node,

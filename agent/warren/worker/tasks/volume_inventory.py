@@ -69,7 +69,7 @@ class VolumeInventory:
 
     def record_use(self, volume: Volume) -> None:
         """Records a volume that has just been mounted, before anything writes to it."""
-        if volume.is_local:
+        if volume.is_local or volume.traits is not None:
             self._record(volume)
             self._records.save()
 
@@ -88,11 +88,13 @@ class VolumeInventory:
         return {directory for path in paths for directory in _volumes_in(path)}
 
     def report(
-        self, volumes: Iterable[Volume], listed: set[str], transferring: tuple[str, ...]
+        self, volumes: Collection[Volume], listed: set[str], transferring: tuple[str, ...]
     ) -> VolumeReport:
         """Records the node's own volumes that are there, and returns the report for the leader."""
         own = [each for each in volumes if each.is_local and each.node_id and not each.removing]
-        found, mounted, missing = listed - {each.directory for each in own}, set(), set()
+        found, missing = listed - {each.directory for each in own}, set()
+        remote = (each.directory for each in volumes if not each.is_local)
+        mounted = set(filter(self._records.of, remote))
         for volume in own:
             # A program's files may be those of a first mount that is about to fail.
             if (volume.is_directory or self.has_held_data(volume)) and self._exists(volume):

@@ -60,6 +60,7 @@ SCAN_INTERVAL = timedelta(seconds=2)
 """The interval at which the disk is checked for volumes that have appeared or vanished."""
 _UNMOUNT_WAIT = timedelta(seconds=5)
 """The time that a task's removal waits for unmounts, which then continue in the background."""
+_UNMOUNT_RETRY = timedelta(seconds=15)
 _PROGRAM_DEADLINE = 3 * DEADLINE
 """The wait for a driver program, whose calls are killed after a minute and then report that. A call
 may have to wait for another one first.
@@ -96,6 +97,8 @@ class VolumeManager:
         """The directories of the volumes whose moves are in their last pass."""
         self._notifier = Notifier()
         self._calls = VolumeCallQueue()
+        self._failed_unmounts: dict[str, Volume] = {}
+        """The volumes to unmount again, by directory. Until then, they may be locked for others."""
         self._usages: dict[str, VolumeUsage] = {}
         """The last measurement of each volume, by volume ID."""
         self._measuring: dict[str, asyncio.Task[VolumeUsage | None]] = {}
@@ -249,12 +252,15 @@ class VolumeManager:
 
     async def _unmount(self, volume: Volume) -> None:
         """Unmounts a volume unless it is in use. A task may have taken it while this was queued."""
+        self._failed_unmounts.pop(volume.directory, None)
         if self._holds.holders(volume.directory) or self._copies[volume.directory]:
             return
         try:
             await self._call_driver(volume, lambda driver: driver.unmount(volume))
         except WarrenError as error:
             log.warning("cannot unmount volume %s: %s", volume.spec.name, error)
+            self._failed_unmounts[volume.directory] = volume
+            self._notifier.notify_all()
 
     async def _resize(self, volume: Volume) -> None:
         """Mounts a volume again if it is in use. Otherwise, its next mount applies the size."""
@@ -477,6 +483,7 @@ class VolumeManager:
             if self._drivers.custom is not None:
                 group.create_task(self._drivers.custom.run(self._report_drivers))
             group.create_task(self._scan_periodically())
+            group.create_task(self._repeat_unmounts())
             await self._measure_periodically()
 
     async def _scan_periodically(self) -> None:
@@ -493,6 +500,13 @@ class VolumeManager:
             with suppress(TimeoutError):
                 async with asyncio.timeout(polling.until_tick(interval.total_seconds())):
                     await self._scan_due.wait()
+
+    async def _repeat_unmounts(self) -> None:
+        while True:
+            await self._notifier.wait_complete(lambda: "" if self._failed_unmounts else "none")
+            await asyncio.sleep(_UNMOUNT_RETRY.total_seconds())
+            for directory, volume in self._failed_unmounts.items():
+                self._calls.submit(directory, "the unmount", partial(self._unmount, volume))
 
     def _report_drivers(self) -> None:
         self.driver_updates.put(NodeVolumeDrivers(names=self.drivers, custom=self.custom_drivers))

@@ -10,6 +10,7 @@ from warren.model import slot_templates
 from warren.model.nodes import Availability, Node, NodeState
 from warren.model.services import MountSpec, Placement, Service, template_of
 from warren.model.tasks import DesiredState, Health, Task, TaskState
+from warren.model.volume_drivers import DriverTraits
 from warren.model.volumes import MountKind, Volume
 from warren.state.apply import apply
 from warren.state.cluster import ClusterState
@@ -146,6 +147,19 @@ def test_a_lost_writer_pins_a_network_volume_to_its_node() -> None:
         "volume data was last written by pg.1 on n2, which is not ready: if the node will not "
         "return, run warren volume release data"
     )
+
+
+def test_a_lost_writer_of_an_exclusive_volume_is_replaced_on_another_node() -> None:
+    nodes = tuple(
+        a_node(name, state=state, volume_drivers=("local", "ceph"))
+        for name, state in (("n1", NodeState.READY), ("n2", NodeState.DOWN))
+    )
+    lost = a_pg_task(node="n2", id="pg-1-old", state=TaskState.LOST)
+    volume = replace(a_volume(node="n2", driver="ceph"), traits=DriverTraits(exclusive=True))
+
+    history = _until_settled(a_world(lost, volume=volume, nodes=nodes))
+
+    assert history[-1] == "pg r1 on n1"
 
 
 def test_an_update_stops_the_writer_before_the_next_starts_whatever_its_order() -> None:

@@ -85,6 +85,17 @@ def test_a_volume_without_a_node_is_new() -> None:
     assert volume_data.with_records(state) == state
 
 
+def test_a_network_volume_has_held_data_once_any_node_has_mounted_it() -> None:
+    state = state_with(a_volume(driver="ceph"))
+    assert list(volume_data.records(state, {"w2": VolumeReport()}, SINCE)) == []
+
+    (record,) = volume_data.records(state, {"w2": VolumeReport(mounted=("data.v1",))}, SINCE)
+    state, _ = apply(state, record)
+
+    assert state.volumes["data"].has_held_data
+    assert list(volume_data.records(state, {"w2": VolumeReport()}, SINCE)) == []
+
+
 def test_only_its_own_node_can_find_a_volume_and_the_others_have_copies() -> None:
     state = state_with(replace(BOUND, data=DataState.PRESENT))
     own = VolumeReport(missing=("data.v1",), found=("data.v0",))

@@ -103,3 +103,22 @@ def test_older_managers_learn_of_neither_programs_nor_their_volumes() -> None:
 
     assert versions.version_of(command) == 6
     assert volume_drivers.without_programs(W1.description) == ("local",)
+
+
+def test_an_exclusive_volume_cannot_be_shared() -> None:
+    traits, shared = replace(LOOP, local=False, exclusive=True), replace(SPEC, shared=True)
+    nodes = [a_node_with(traits=traits)]
+
+    for stored in ([], [replace(STORED, traits=traits)]):
+        with pytest.raises(WarrenError, match="shared: is not valid for driver loop, which mounts"):
+            volumes.check(a_state(nodes=nodes, volumes=stored), shared)
+
+
+def test_managers_of_release_0_3_never_get_the_trait_exclusive() -> None:
+    traits = replace(LOOP, exclusive=True)
+    command = PutVolume(spec=SPEC, id="v1", expected_version=0, now=NOON, traits=traits)
+
+    older = volume_drivers.without_exclusive(a_node_with(traits=traits).description)
+
+    assert versions.version_of(command) == 7
+    assert older == W1.description.custom_volume_drivers

@@ -1,6 +1,7 @@
 """Tests that a node never creates a volume again that has held data."""
 
 import asyncio
+import shutil
 from dataclasses import replace
 from pathlib import Path
 
@@ -125,3 +126,19 @@ async def test_the_report_has_the_volumes_of_stopped_services_and_all_copies(
     await asyncio.wait([running])
 
     assert report == VolumeReport(found=("data.v0", "here.v1", "moved.v1"), missing=("data.v1",))
+
+
+async def test_a_node_reports_the_network_volumes_that_a_program_has_mounted(
+    tmp_path: Path,
+) -> None:
+    used, new = (replace(a_volume(n, driver="mine"), traits=DriverTraits()) for n in ("a", "b"))
+    await mount(a_manager(tmp_path, used, new), used)
+    shutil.rmtree(tmp_path / "volumes")
+    volumes = a_manager(tmp_path, used, new)
+
+    running = asyncio.create_task(volumes.run())
+    report = await volumes.reports.wait_update()
+    running.cancel()
+    await asyncio.wait([running])
+
+    assert report == VolumeReport(mounted=("a.v1",))

@@ -132,6 +132,32 @@ async def test_a_failed_unmount_does_not_block_other_volumes(tmp_path: Path) -> 
     assert local.mounted == {"a-first.v1"}
 
 
+@in_virtual_time
+async def test_a_failed_unmount_is_repeated(tmp_path: Path) -> None:
+    drivers = fake_mount_drivers(tmp_path)
+    errors = [DriverError("it is busy")] * 2
+
+    class Busy(FakeVolumes):
+        async def unmount(self, volume: Volume) -> None:
+            if errors:
+                raise errors.pop()
+            await super().unmount(volume)
+
+    busy = Busy(tmp_path / "volumes")
+    volumes = volumes_of(tmp_path, replace(drivers, volumes={"local": busy}))
+    running, task = asyncio.create_task(volumes.run()), a_task_with(a_mount())
+    await volumes.wait(task)
+    await volumes.place(task, 0)
+
+    await volumes.remove(task.id)
+    kept = set(busy.mounted)
+    await asyncio.sleep(60)
+    running.cancel()
+    await asyncio.wait([running])
+
+    assert (kept, busy.mounted) == ({"data.v1"}, set())
+
+
 async def test_a_tmpfs_is_new_for_each_attempt_and_removed_with_the_task(tmp_path: Path) -> None:
     drivers = fake_mount_drivers(tmp_path)
     assert isinstance(drivers.mounts, FakeMounts)

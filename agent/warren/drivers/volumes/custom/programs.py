@@ -251,6 +251,7 @@ def _traits(response: Mapping[str, Any]) -> DriverTraits:
         local=_field(response, "local", default=False),
         resizable=_field(response, "resizable", default=False),
         options=names,
+        exclusive=_field(response, "exclusive", default=False),
     )
 
 
