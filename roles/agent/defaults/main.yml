@@ -7,8 +7,8 @@ warren_agent_package: ""
 warren_agent_packages: []
 # The packages with volume drivers that were installed by hand, and that a new environment may lack.
 warren_agent_discard_packages: []
-# The volume driver programs to install, by name: {src: PATH} for a file on the control node, or {} for the driver
-# loop, which ships with Warren.
+# The volume driver programs to install, by name: {src: PATH} for a file on the control node, or {} for the drivers
+# ceph and loop, which ship with Warren.
 warren_volume_drivers: {}
 # The agent's source directory, and the directory in which its wheel is built. Both are on the control node.
 warren_agent_sources: "{{ role_path | realpath | dirname | dirname }}/agent"

@@ -97,7 +97,7 @@ __agent_has_dns_providers: >-
 __agent_drivers: "{{ __agent_answers.warren_volume_drivers }}"
 __agent_drivers_dir: /etc/warren/volume-drivers
 __agent_stale_drivers: "{{ __agent_host.volume_drivers.managed | difference(__agent_drivers | list) | sort }}"
-__agent_shipped_drivers: [loop]
+__agent_shipped_drivers: [ceph, loop]
 __agent_shipped_drivers_dir: "{{ role_path | realpath | dirname | dirname }}/extensions/volume-drivers"
 # Optional libraries are installed only where they are configured. The bundle does not include them.
 __agent_extras: >-
