@@ -198,7 +198,9 @@ def _unpack_wheels(environment: Path, wheels: Path, recipe: Recipe) -> None:
             raise InstallError(
                 f"cannot install {name}: {error}; run the playbook without skipping the tag bundle"
             ) from None
-    compiling = ["-m", "compileall", "-q", "-j0", str(site_packages / "warren")]
+    # Each notification starts a process that imports Apprise, and cannot store its bytecode.
+    packages = (site_packages / "warren", *site_packages.glob("apprise"))
+    compiling = ["-m", "compileall", "-q", "-j0", *map(str, packages)]
     _run([str(environment / "bin" / "python"), *compiling], recipe)
 
 

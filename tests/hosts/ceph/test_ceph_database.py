@@ -104,7 +104,6 @@ def writing(tmp_path):
 
 def test_the_database_moves_after_a_power_cut_with_every_acknowledged_write(writing):
     old, new = nodes()
-    CLUSTER.ssh(old, "sync")  # containerd does not sync the image that it has just unpacked.
 
     with writing(old) as writer:
         CLUSTER.fleet("kill", old)

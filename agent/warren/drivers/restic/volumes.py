@@ -9,13 +9,13 @@ is restored inside itself, because only its driver knows what lies outside:
     .warren-restore.<run>.rest    the new data, once all old files are out of the way
 """
 
-import ctypes
 import os
 import shutil
 from pathlib import Path
 
 from warren.drivers.restic.repository import Repository
 from warren.drivers.volumes.moving import places
+from warren.files import sync_file_system
 from warren.model.backups import Snapshot
 from warren.model.errors import DriverError, FailedPrecondition
 
@@ -40,9 +40,9 @@ def fetch(repository: Repository, snapshot: Snapshot, part: Path, complete: Path
     part.mkdir(mode=0o700)
     try:
         restored = repository.restore(snapshot.id, part)
-        _sync(part)
+        sync_file_system(part)
         restored.rename(complete)
-        _sync(part)
+        sync_file_system(part)
     finally:
         discard(part)
 
@@ -64,7 +64,7 @@ def replace(volume: Path, run_id: str) -> None:
         for entry in list(rest.iterdir()):
             entry.rename(volume / entry.name)
         rest.rmdir()
-    _sync(volume)
+    sync_file_system(volume)
     discard(old)
 
 
@@ -72,12 +72,3 @@ def discard(directory: Path) -> None:
     """Deletes a working directory of a restore, if it exists."""
     if directory.exists():
         shutil.rmtree(directory)
-
-
-def _sync(directory: Path) -> None:
-    descriptor = os.open(directory, os.O_RDONLY)
-    try:
-        if ctypes.CDLL(None, use_errno=True).syncfs(descriptor):
-            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()), str(directory))
-    finally:
-        os.close(descriptor)

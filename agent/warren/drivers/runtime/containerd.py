@@ -42,6 +42,7 @@ from warren.drivers.runtime import (
     image_files,
     image_groups,
     image_platforms,
+    image_syncing,
     image_volumes,
     key_owners,
     network_cache,
@@ -186,10 +187,10 @@ class Containerd:
             raise
 
     async def ensure_image(self, image: str, policy: PullPolicy, auth: RegistryAuth | None) -> str:
+        present = await self._image_digest(image)
         if policy is not PullPolicy.ALWAYS:
-            digest = await self._image_digest(image)
-            if digest:
-                return digest
+            if present:
+                return present
             if policy is PullPolicy.NEVER:
                 raise ImageUnavailable(
                     f"image {image} is not on this node, and the pull policy is never"
@@ -216,7 +217,11 @@ class Containerd:
                 root = registry_hosts.config_dir(await self._status_info(), self._registry_dir)
                 details = registry_hosts.disambiguate(details, registries.registry_of(image), root)
             raise cri_errors.image_unavailable(image, details, anonymous=auth is None) from error
-        return await self._image_digest(image) or pulled.image_ref
+        digest = await self._image_digest(image) or pulled.image_ref
+        if digest != present:
+            with cri_errors.translated(f"write {image} to the disk"):
+                await image_syncing.sync(self._open())
+        return digest
 
     async def _pull(self, request: cri.PullImageRequest) -> cri.PullImageResponse:
         """Pulls the image, and retries if the runtime deleted its base layers concurrently.

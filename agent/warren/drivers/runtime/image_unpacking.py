@@ -12,7 +12,7 @@ import grpc
 from google.protobuf.message import Message
 
 from warren.drivers.runtime import containerd_pb2 as own
-from warren.drivers.runtime import content_blobs, content_leases
+from warren.drivers.runtime import content_blobs, content_leases, image_syncing
 from warren.drivers.runtime.containerd_calls import Metadata, ignoring, invoke
 from warren.model.errors import InvalidInput
 from warren.model.image_trees import DOCUMENT_BYTES_MAX, ImageTree
@@ -40,6 +40,7 @@ class Unpacker:
             chain_id = _chain_id(parent, diff_id)
             if not await self._keep(chain_id):
                 key = await self._apply(layer, diff_id, parent)
+                await image_syncing.sync(self._channel)
                 commit = own.CommitSnapshotRequest(
                     snapshotter=self._snapshotter, name=chain_id, key=key
                 )
