@@ -6,7 +6,7 @@ from pathlib import Path
 
 import grpc
 import pytest
-from warren.drivers.runtime import containerd
+from warren.drivers.runtime import containerd, image_syncing
 from warren.drivers.runtime import cri_pb2 as cri
 from warren.drivers.runtime.containerd import Containerd
 from warren.model.backoff import Backoff
@@ -41,9 +41,14 @@ class Images:
             request_deserializer=cri.PullImageRequest.FromString,
             response_serializer=cri.PullImageResponse.SerializeToString,
         )
-        return grpc.method_handlers_generic_handler(
-            "runtime.v1.ImageService", {"ImageStatus": status, "PullImage": pull}
+        info = grpc.unary_unary_rpc_method_handler(
+            self._file_systems, response_serializer=cri.ImageFsInfoResponse.SerializeToString
         )
+        methods = {"ImageStatus": status, "PullImage": pull, "ImageFsInfo": info}
+        return grpc.method_handlers_generic_handler("runtime.v1.ImageService", methods)
+
+    async def _file_systems(self, request: bytes, context: object) -> cri.ImageFsInfoResponse:
+        return cri.ImageFsInfoResponse(image_filesystems=[{"fs_id": {"mountpoint": "/images"}}])
 
     async def _status(
         self, request: cri.ImageStatusRequest, context: object
@@ -75,12 +80,15 @@ async def runtime(images: Images, tmp_path: Path) -> AsyncIterator[Containerd]:
     await runtime.close()
 
 
-async def test_the_pull_is_retried(images: Images, runtime: Containerd) -> None:
-    images.failures = 2
+async def test_the_pull_is_retried_and_synced_once(
+    images: Images, runtime: Containerd, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    images.failures, synced = 2, []
+    monkeypatch.setattr(image_syncing, "sync_file_system", synced.append)
 
     digest = await runtime.ensure_image("web:1", PullPolicy.MISSING, None)
 
-    assert (digest, images.pulls) == ("sha256:03", 3)
+    assert (digest, images.pulls, synced) == ("sha256:03", 3, [Path("/images")])
 
 
 async def test_the_number_of_retries_is_limited(images: Images, runtime: Containerd) -> None:
