@@ -131,6 +131,7 @@ def _new_rollout(before: Service, command: c.StartRollout, number: int, index: i
         phase=phase,
         step=1 if phase is RolloutPhase.STEP else 0,
         weight=None if phase is RolloutPhase.REPLACE else 0,
+        held_weight=_inherited_hold(before, command) if phase is RolloutPhase.STEP else None,
         started_at=command.now,
         started_by=command.started_by,
         started_because=command.started_because,
@@ -149,9 +150,19 @@ def _inherited_override(before: Service, command: c.StartRollout) -> UpdatePolic
     live = before.live_rollout
     if live is None or not live.policy_overridden or live.backwards or live.switched:
         return None
-    images = containers.all_images(command.spec)
-    is_same_image = images == containers.all_images(before.spec) and not command.rollback
+    is_same_image = _keeps_images(before, command)
     return live.policy if is_same_image and command.spec.update == before.spec.update else None
+
+
+def _inherited_hold(before: Service, command: c.StartRollout) -> int | None:
+    """Returns the weight at which a user holds the superseded canary of the same images."""
+    live = before.live_rollout
+    return live.held_weight if live is not None and _keeps_images(before, command) else None
+
+
+def _keeps_images(before: Service, command: c.StartRollout) -> bool:
+    images = containers.all_images(command.spec)
+    return images == containers.all_images(before.spec) and not command.rollback
 
 
 def rollback_policy(policy: UpdatePolicy) -> UpdatePolicy:

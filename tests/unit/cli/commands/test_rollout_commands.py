@@ -437,6 +437,19 @@ def test_the_share_of_a_canary_is_set(warren: Run, manager: InMemoryManager) -> 
     ]
 
 
+@pytest.mark.parametrize(("change", "share"), [(("-e", "A=1"), 0), (("--image", "web:3"), 10)])
+def test_a_held_share_outlasts_a_change_that_keeps_the_image(
+    warren: Run, manager: InMemoryManager, change: tuple[str, str], share: int
+) -> None:
+    web(manager, CANARY, "web:1", "web:2")
+    warren("rollout", "promote", "web", "--weight", "0")
+
+    warren("service", "update", "web", *change)
+
+    rollout = manager.state.services["web"].rollouts[-1]
+    assert (rollout.to_revision, rollout.state.value, rollout.weight) == (3, "waiting", share)
+
+
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
