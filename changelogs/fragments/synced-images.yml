@@ -1,3 +1,3 @@
 ---
 bugfixes:
-  - A power failure shortly after a pull or a push no longer leaves a node with truncated files in that image.
+  - A power failure during or shortly after a pull or a push no longer leaves a node with truncated files in that image.

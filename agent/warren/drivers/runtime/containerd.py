@@ -44,6 +44,7 @@ from warren.drivers.runtime import (
     image_platforms,
     image_syncing,
     image_volumes,
+    interrupted_pulls,
     key_owners,
     network_cache,
     processes,
@@ -143,6 +144,7 @@ class Containerd:
         self._exits = containerd_events.ExitEvents(self._open)
         self._stopper = container_stop.ContainerStopper(self._runtime, self._cgroups)
         self._unrecorded = unrecorded_exits.UnrecordedExits(self._open)
+        self._pulls = interrupted_pulls.PullRecords(self._open)
         self._write_slots = asyncio.Semaphore(_CONCURRENT_CHANGES)
         self._image_volumes = image_volumes.ImageVolumes()
         self._image_files = image_files.VolumePopulator(
@@ -187,6 +189,8 @@ class Containerd:
             raise
 
     async def ensure_image(self, image: str, policy: PullPolicy, auth: RegistryAuth | None) -> str:
+        with cri_errors.translated(f"look up image {image}"):
+            await self._pulls.recover()
         present = await self._image_digest(image)
         if policy is not PullPolicy.ALWAYS:
             if present:
@@ -201,7 +205,12 @@ class Containerd:
             # Credentials go only to this host, not to the registry's mirrors or redirect targets.
             request.auth.server_address = registries.server_address(image)
         try:
-            pulled = await self._pull(request)
+            async with self._pulls.recorded(image):
+                pulled = await self._pull(request)
+                digest = await self._image_digest(image) or pulled.image_ref
+                if digest != present:
+                    with cri_errors.translated(f"write {image} to the disk"):
+                        await image_syncing.sync(self._open())
         except grpc.aio.AioRpcError as error:
             if error.code() is grpc.StatusCode.UNAVAILABLE:
                 raise RuntimeUnavailable(
@@ -217,10 +226,6 @@ class Containerd:
                 root = registry_hosts.config_dir(await self._status_info(), self._registry_dir)
                 details = registry_hosts.disambiguate(details, registries.registry_of(image), root)
             raise cri_errors.image_unavailable(image, details, anonymous=auth is None) from error
-        digest = await self._image_digest(image) or pulled.image_ref
-        if digest != present:
-            with cri_errors.translated(f"write {image} to the disk"):
-                await image_syncing.sync(self._open())
         return digest
 
     async def _pull(self, request: cri.PullImageRequest) -> cri.PullImageResponse:

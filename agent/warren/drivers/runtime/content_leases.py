@@ -16,7 +16,8 @@ from warren.drivers.runtime import containerd_pb2 as own
 from warren.drivers.runtime.containerd_calls import Metadata, ignoring, invoke
 from warren.shielding import shielded
 
-_EXPIRE = "containerd.io/gc.expire"
+PREFIX = "warren-"
+EXPIRE = "containerd.io/gc.expire"
 _BLOB = "warren.blob"
 _COLLECTION_TIMEOUT = 120.0
 
@@ -38,9 +39,9 @@ class Leases:
 
         If the block succeeds and `staged` is a digest, the lease remains until `drop` or `expire`.
         """
-        name = f"warren-{secrets.token_hex(8)}"
+        name = f"{PREFIX}{secrets.token_hex(8)}"
         expiry = (datetime.now(UTC) + self._lifetime).isoformat(timespec="seconds")
-        labels = {_EXPIRE: expiry} | ({_BLOB: staged} if staged else {})
+        labels = {EXPIRE: expiry} | ({_BLOB: staged} if staged else {})
         self._in_use.add(name)
         try:
             await self._call("Create", own.CreateLeaseRequest(id=name, labels=labels))
@@ -63,7 +64,7 @@ class Leases:
     async def expire(self, now: datetime) -> bool:
         """Deletes the expired leases with their data. Returns True if other leases remain."""
         leases = await self._idle()
-        expired = [each for each in leases if datetime.fromisoformat(each.labels[_EXPIRE]) <= now]
+        expired = [each for each in leases if datetime.fromisoformat(each.labels[EXPIRE]) <= now]
         for lease in expired:
             await self._delete(lease.id, collect=lease is expired[-1])
         return len(expired) < len(leases) or bool(self._in_use)
