@@ -27,6 +27,10 @@ try:
     from warren.worker.tasks.image_volumes import save_pending
 except ImportError:  # Older agents move no data out of containers.
     save_pending = None
+try:
+    from warren.worker.tasks import mounted_volumes
+except ImportError:  # Older agents do not record which volumes their drivers have mounted.
+    mounted_volumes = None
 
 
 CGROUPS = Path("/sys/fs/cgroup")
@@ -56,6 +60,9 @@ async def main() -> None:
             await content.clear()
         finally:
             await content.close()
+    if mounted_volumes is not None:
+        for error in await mounted_volumes.release_all(config):
+            print(error)
     if host_mounts is not None:
         await unmount_all(config.mounts_dir)
     remove_cgroups(config.cgroup_parent)

@@ -82,7 +82,13 @@
     cmd: remove_tasks.py {{ '--images' if __reset_removes_images else '' }}
     executable: /opt/warren/venv/bin/python
     removes: /var/lib/warren/node.json
+  register: __reset_tasks
   when: not ansible_check_mode
+
+- name: Report the volumes that their drivers have not released
+  ansible.builtin.debug:
+    msg: "{{ __reset_tasks.stdout | trim }}; other nodes may be unable to mount it until this host reboots"
+  when: "'cannot unmount' in __reset_tasks.stdout | default('')"
 
 - name: Stop userspace WireGuard
   ansible.builtin.systemd_service:

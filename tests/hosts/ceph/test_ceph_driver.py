@@ -230,3 +230,16 @@ def test_a_node_that_never_had_a_volume_does_not_create_its_lost_image_again():
 
     assert f"its image warren/{image} is missing" in message
     assert image not in ceph.images()
+
+
+def test_a_node_that_is_reset_releases_its_volumes():
+    """This is the suite's last test, because the node is gone afterward."""
+    mounts = [{"source": "left", "target": "/data"}]
+    CLUSTER.warren("volume", "create", "left", "--driver", "ceph", "--option", "size=8MiB")
+    CLUSTER.deploy(services.hello(CLUSTER, "left", "w2", mounts=mounts))
+    (image,) = (name for name in ceph.images() if name.startswith("left."))
+
+    CLUSTER.play("reset.yml", "--limit", "w2", warren_reset_confirm="yes")
+
+    assert CLUSTER.ssh("w2", "ls /sys/bus/rbd/devices") == ""
+    assert CLUSTER.ssh(STORAGE, f"rbd lock ls warren/{image}") == ""

@@ -49,6 +49,7 @@ from warren.model.volumes import (
 )
 from warren.state import mounts
 from warren.worker.notify import LatestValue, Notifier
+from warren.worker.tasks import mounted_volumes
 from warren.worker.tasks.volume_calls import DEADLINE, VolumeCallQueue
 from warren.worker.tasks.volume_inventory import VolumeInventory
 
@@ -97,8 +98,11 @@ class VolumeManager:
         """The directories of the volumes whose moves are in their last pass."""
         self._notifier = Notifier()
         self._calls = VolumeCallQueue()
-        self._failed_unmounts: dict[str, Volume] = {}
-        """The volumes to unmount again, by directory. Until then, they may be locked for others."""
+        self._mounted = mounted_volumes.MountedVolumes(
+            holds.with_name(mounted_volumes.DIRECTORY_NAME)
+        )
+        self._failed_unmounts = dict(self._mounted.by_directory)
+        """The volumes to unmount again, by directory, including those of the previous agent."""
         self._usages: dict[str, VolumeUsage] = {}
         """The last measurement of each volume, by volume ID."""
         self._measuring: dict[str, asyncio.Task[VolumeUsage | None]] = {}
@@ -243,9 +247,10 @@ class VolumeManager:
         held = self._holds.of(task_id)
         self._holds.drop(task_id)
         self._notifier.notify_all()
+        volumes = self._mounted.by_directory | {v.directory: v for v in self._known.values()}
         unmounts = [
             self._calls.submit(volume.directory, "the unmount", partial(self._unmount, volume))
-            for volume in self._known.values()
+            for volume in volumes.values()
             if volume.directory in held
         ]
         await asyncio.gather(*unmounts)
@@ -261,6 +266,8 @@ class VolumeManager:
             log.warning("cannot unmount volume %s: %s", volume.spec.name, error)
             self._failed_unmounts[volume.directory] = volume
             self._notifier.notify_all()
+        else:
+            self._mounted.discard(volume)
 
     async def _resize(self, volume: Volume) -> None:
         """Mounts a volume again if it is in use. Otherwise, its next mount applies the size."""
@@ -332,6 +339,7 @@ class VolumeManager:
             raise _DataMissing(missing_message(replace(volume, node_name=self._node_name)))
         if self._inventory.has_held_data(volume) and not volume.has_held_data:
             volume = replace(volume, data=DataState.PRESUMED)
+        self._mounted.add(volume)
         path = await self._call_driver(volume, lambda driver: driver.mount(volume))
         self._inventory.record_use(volume)
         self._scan_due.set()
@@ -464,6 +472,7 @@ class VolumeManager:
         )
         self._usages.pop(volume.id, None)
         self._inventory.forget(volume)
+        self._mounted.discard(volume)
         log.info("deleted the data of volume %s (%s)", volume.spec.name, volume.id)
 
     async def measure(self, volumes: Sequence[Volume]) -> tuple[VolumeUsage, ...]:

@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from warren.drivers.host.protocols import Mount
@@ -130,6 +131,28 @@ async def test_a_failed_unmount_does_not_block_other_volumes(tmp_path: Path) -> 
     await volumes.remove(task.id)
 
     assert local.mounted == {"a-first.v1"}
+
+
+@in_virtual_time
+async def test_a_restarted_agent_unmounts_the_volumes_that_no_task_holds(tmp_path: Path) -> None:
+    remote = FakeVolumes(tmp_path / "remote")
+    drivers = replace(fake_mount_drivers(tmp_path), volumes={"nfs": remote})
+    tasks = {n: a_task_with(a_mount(n), slot=slot) for slot, n in enumerate(("a", "b", "c"), 1)}
+    volumes = volumes_of(tmp_path, drivers, *(a_volume(name, driver="nfs") for name in tasks))
+    for task in tasks.values():
+        await volumes.wait(task)
+        await volumes.place(task, 0)
+    with patch.object(remote, "unmount", side_effect=DriverError("it is busy")):
+        await volumes.remove(tasks["a"].id)
+
+    volumes = volumes_of(tmp_path, drivers)  # Its assignment has none of these volumes.
+    running = asyncio.create_task(volumes.run())
+    await volumes.remove(tasks["b"].id)
+    await asyncio.sleep(60)
+    running.cancel()
+    await asyncio.wait([running])
+
+    assert remote.mounted == {"c.v1"}
 
 
 @in_virtual_time
