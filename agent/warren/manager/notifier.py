@@ -2,19 +2,26 @@
 
 The leader records what a channel has been told after each delivery, so its successor repeats at
 most one message and loses none. A manager without a leader cannot write, so it reports only that it
-has none. `core/notifications/` makes the decisions.
+has none, and records that in a file. `core/notifications/` makes the decisions.
 """
 
 import asyncio
+import json
 import logging
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
+from pathlib import Path
 
+from google.protobuf.json_format import MessageToDict, ParseDict, ParseError
+
+from warren.api import convert, warren_pb2
 from warren.core.notifications import messages, sightings
 from warren.core.notifications.messages import Message
 from warren.core.notifications.sightings import Sightings, Timing
 from warren.core.problems.problem import Kind, Problem, Subject
+from warren.drivers.host import fallbacks
+from warren.files import write_atomic
 from warren.manager import receivers
 from warren.manager.api.notifications import FindProblems
 from warren.manager.context import ManagerContext, cluster_of
@@ -39,7 +46,9 @@ class Notifier:
         self._context = context
         self._find_problems = find_problems
         self._sightings = Sightings(started_at=context.now())
-        self._told: dict[str, ReceiverStatus] = {}
+        self._file = context.config.state_dir / "notified.json"
+        self._saved = {} if find_problems else _load(self._file)
+        self._told = dict(self._saved)
         """The statuses that are newer than the stored ones, so a failed write repeats nothing."""
         self._deliveries: dict[str, asyncio.Task[None]] = {}
         self._backoffs: dict[str, Backoff] = {}
@@ -123,3 +132,21 @@ class Notifier:
                 await store.commit(SetReceiverStatus(secret=secret, status=status))
             except WarrenError as error:
                 logger.warning("cannot record what was sent to %s: %s", secret, error)
+        elif not self._find_problems and self._told != self._saved:
+            self._saved = dict(self._told)
+            stored = {name: MessageToDict(convert.to_message(s)) for name, s in self._told.items()}
+            with fallbacks.on_os_error("a restart may lose the resolution of an alert"):
+                write_atomic(self._file, json.dumps(stored).encode())
+
+
+def _load(path: Path) -> dict[str, ReceiverStatus]:
+    """Returns what this manager has told the channels before it restarted."""
+    try:
+        stored = json.loads(path.read_text())
+        found = {name: ParseDict(s, warren_pb2.ReceiverStatus()) for name, s in stored.items()}
+    except FileNotFoundError:
+        return {}
+    except (OSError, ValueError, AttributeError, ParseError) as error:
+        logger.warning("cannot read %s: %s", path, error)
+        return {}
+    return {name: convert.from_message(each, ReceiverStatus) for name, each in found.items()}

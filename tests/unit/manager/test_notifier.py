@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
 from datetime import timedelta
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -51,9 +52,10 @@ ROUTE = NamedRoute(name="www", host="shop.example", service="web", tls=RouteTls.
 class Rig:
     """A leader's notifier. Its problems are those of the state, and those in `problems`."""
 
-    def __init__(self, kit: Kit, group: asyncio.TaskGroup) -> None:
+    def __init__(self, kit: Kit, group: asyncio.TaskGroup, state_dir: Path) -> None:
         self.kit, self.group, self.sender = kit, group, FakeSender()
-        self.context = replace(kit.context, notifications=self.sender)
+        config = replace(kit.context.config, state_dir=state_dir)
+        self.context = replace(kit.context, config=config, notifications=self.sender)
         self.problems: list[Problem] = []
         self.notifier = Notifier(self.context, self._find)
 
@@ -112,9 +114,9 @@ async def kit(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Kit]:
 
 
 @pytest.fixture
-async def rig(kit: Kit) -> AsyncIterator[Rig]:
+async def rig(kit: Kit, tmp_path: Path) -> AsyncIterator[Rig]:
     group: Any = asyncio.get_running_loop()  # It creates tasks too, and needs no common scope.
-    rig = Rig(kit, group)
+    rig = Rig(kit, group, tmp_path)
     yield rig
     rig.stop()
 
@@ -473,6 +475,20 @@ async def test_a_manager_without_a_leader_says_so_without_a_write_or_a_heartbeat
         "resolved: manager m1 (after 9m)",
     ]
     assert (rig.sender.beats, rig.kit.log.entries) == (0, [])
+
+
+async def test_a_manager_that_restarts_without_a_leader_still_sends_the_resolution(
+    rig: Rig,
+) -> None:
+    for leader in (None, None, "10.86.0.2:7445", "10.86.0.2:7445"):
+        rig.kit.log.follow(leader)
+        rig.notifier = Notifier(rig.context, None)
+        await rig.wait(10 * MINUTE)
+
+    assert [body.partition(" m1")[0] for body in rig.bodies()] == [
+        "critical: manager",
+        "resolved: manager",
+    ]
 
 
 @pytest.mark.parametrize(
