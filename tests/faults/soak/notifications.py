@@ -2,9 +2,10 @@
 
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
+import pytest
 from warren.client.client import Client
 
 from tests.faults.soak import alerts, application, team
@@ -13,6 +14,7 @@ from tests.faults.soak.cluster import MANAGERS, NODE_DOWN_SECONDS, SPARED
 from tests.faults.soak.plan import Disturbance
 from tests.harness import stacks
 from tests.harness.receivers import Receiver
+from tests.harness.waiting import wait_until
 
 BAD_ROLLOUT_SECONDS = 180
 """The longest time for which a failed rollout stays. Each new leader waits for the delay again."""
@@ -61,10 +63,11 @@ class Notifications:
         def until_now(subjects: str, since: float) -> Incident:
             return Incident(what=what, subjects=subjects, began=since, ended=time.monotonic())
 
-        while time.monotonic() - failed < BAD_ROLLOUT_SECONDS:
-            if alerts.is_notified(until_now(f"rollout {service}", failed), self.received):
-                break
-            time.sleep(1)
+        with suppress(pytest.fail.Exception):  # The verdicts report a missing notification.
+            wait_until(
+                lambda: alerts.is_notified(until_now(f"rollout {service}", failed), self.received),
+                seconds=BAD_ROLLOUT_SECONDS,
+            )
         self.outages.append(until_now(f"rollout {service}", failed))
         self.causes.append(until_now(f"(service|rollout) {service}", began))
 
