@@ -99,17 +99,22 @@ def wait_rollout(
     *,
     timeout: timedelta,
     back: bool = False,
+    paused: bool = False,
     on_progress: Progress | None = None,
 ) -> RolloutView:
     """Waits until the rollout's outcome is decided or it needs a promotion.
 
-    With `back`, the caller has aborted the rollout and expects a rollback. Raises RolloutWaitFailed
-    with the reason, or NotFound if the rollout does not exist.
+    With `back`, the caller has aborted the rollout and expects a rollback. With `paused`, it has
+    set the weight of a paused canary. Raises RolloutWaitFailed with the reason, or NotFound if the
+    rollout does not exist.
     """
     for view in watch(client, service, rollout, timeout=timeout):
         if on_progress:
             on_progress(view)
-        if is_over(view, back=back):
+        if paused and view.rollout.state is RolloutState.PAUSED:
+            if not view.rollout.is_lowering_weight:
+                return view
+        elif is_over(view, back=back):
             return view
     raise AssertionError("the watch ended without a finished rollout")
 

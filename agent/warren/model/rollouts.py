@@ -287,7 +287,7 @@ class Rollout:
     SWITCHED, it is the time at which all nodes had applied the switch.
     """
     next_at: datetime | None = None
-    """The earliest time at which the next batch may start."""
+    """The earliest time at which the next batch may start. For STEP, see `is_lowering_weight`."""
     weight: int | None = None
     """The percentage of traffic for the new revision, or None if all tasks have equal weight."""
     weight_at: datetime | None = None
@@ -337,6 +337,11 @@ class Rollout:
     def backwards(self) -> bool:
         """True if the rollout is rolling back, or has rolled back, to `from_revision`."""
         return self.state in (RolloutState.ROLLING_BACK, RolloutState.ROLLED_BACK)
+
+    @property
+    def is_lowering_weight(self) -> bool:
+        """True until all nodes have applied the weight that was set while a canary was paused."""
+        return self.phase is RolloutPhase.STEP and self.next_at is not None
 
     @property
     def target(self) -> int:

@@ -43,9 +43,7 @@ def execute(module: WarrenModule) -> dict[str, Any]:
             "diff": _diff(before, acted),
         }
         view = acted.view
-        stays_paused = view.rollout.state is RolloutState.PAUSED and (
-            params["state"] == "paused" or params["weight"] is not None
-        )
+        stays_paused = view.rollout.state is RolloutState.PAUSED and params["state"] == "paused"
         if params["wait"] and not module.check_mode and not stays_paused:
             try:
                 view = _wait(module, client, view)
@@ -110,6 +108,7 @@ def _wait(module: WarrenModule, client: Client, view: RolloutView) -> RolloutVie
         view.rollout.id,
         timeout=timedelta(seconds=module.params["wait_timeout"]),
         back=rolling_back,
+        paused=module.params["weight"] is not None and view.rollout.state is RolloutState.PAUSED,
     )
 
 

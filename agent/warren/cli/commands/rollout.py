@@ -177,9 +177,8 @@ def promote(options: Options) -> int:
             weight=options.weight,
             dry_run=options.dry_run,
         )
-        if options.weight is not None and response.view.rollout.state is RolloutState.PAUSED:
-            return _print_result(options, response, response.view)
-        return _wait_and_report(options, client, response)
+        paused = options.weight is not None and response.view.rollout.state is RolloutState.PAUSED
+        return _wait_and_report(options, client, response, paused=paused)
 
 
 def pause(options: Options) -> int:
@@ -259,7 +258,9 @@ def _print_update(options: Options, view: RolloutView) -> None:
         common.show_data(options, rollout_reports.rollout(view))
 
 
-def _wait_and_report(options: Options, client: "Client", response: RolloutActed) -> int:
+def _wait_and_report(
+    options: Options, client: "Client", response: RolloutActed, *, paused: bool = False
+) -> int:
     """Waits for the rollout, except with `--dry-run` or `--detach`, and prints the result."""
     from warren.client import rollouts
 
@@ -273,6 +274,7 @@ def _wait_and_report(options: Options, client: "Client", response: RolloutActed)
                     view.rollout.id,
                     timeout=options.wait_timeout,
                     back=view.rollout.backwards,
+                    paused=paused,
                     on_progress=progress.report_rollout,
                 )
         except rollouts.RolloutWaitFailed as error:

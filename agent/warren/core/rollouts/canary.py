@@ -79,8 +79,18 @@ def hold(context: RolloutContext, weight: int) -> Rollout:
     if rollout.state is RolloutState.WAITING:
         rollout = replace(rollout, state=RolloutState.RUNNING)
     if weight < (rollout.weight or 0):
-        rollout = replace(rollout, weight=weight, weight_at=context.now)
+        is_paused = rollout.state is RolloutState.PAUSED
+        next_at = context.now if is_paused else None
+        rollout = replace(rollout, weight=weight, weight_at=context.now, next_at=next_at)
     return context.mark_progress(rollout)
+
+
+def confirm_weight(context: RolloutContext) -> RolloutStep:
+    """Records when all nodes have applied the lowered weight of a paused canary."""
+    rollout = context.rollout
+    if context.is_applied_by_nodes:
+        return RolloutStep(rollout=replace(rollout, next_at=None))
+    return context.wait_for_nodes(f"paused at {rollout.weight} % of the traffic")
 
 
 def advance(context: RolloutContext) -> Rollout:

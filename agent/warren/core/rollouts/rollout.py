@@ -152,6 +152,8 @@ def next_step(context: RolloutContext) -> RolloutStep:
     match rollout.state:
         case RolloutState.RUNNING | RolloutState.WAITING:
             return _step_forward(context)
+        case RolloutState.PAUSED if rollout.is_lowering_weight:
+            return canary.confirm_weight(context)
         case RolloutState.PAUSED:
             return RolloutStep(rollout=rollout, waits_for="paused: waiting to be resumed")
         case RolloutState.ROLLING_BACK:

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from warren.core.assignments import assignment
-from warren.core.rollouts import actions, contexts
+from warren.core.rollouts import actions, contexts, rollout
 from warren.core.rollouts.contexts import RolloutContext
 from warren.core.traffic import shares
 from warren.drivers.balancer import plan as balancer_plan
@@ -140,6 +140,20 @@ class TestHeldWeight:
         assert self.standing(world) == (RolloutState.PAUSED, 5, 3)
         with pytest.raises(FailedPrecondition, match="resume it to raise its weight"):
             set_weight(world, 6)
+
+    def test_a_paused_canary_is_lowered_once_the_nodes_have_applied_it(self) -> None:
+        paused = {**BEGIN, "state": RolloutState.PAUSED, "weight": 10}
+        web = an_update(replicas=6, update=policy(), ports=(Port(target=80),), rollout=paused)
+        world = World(a_world(web, *OLD))
+        set_weight(world, 5)
+
+        def is_lowering(applied: int) -> bool:
+            state, everyone = world.state, dict.fromkeys(world.state.nodes, applied)
+            tasks = state.tasks_of("web")
+            context = contexts.build(state, state.services["web"], tasks, world.now, (), everyone)
+            return rollout.advance(context).rollout.is_lowering_weight
+
+        assert [is_lowering(world.state.index - behind) for behind in (1, 0)] == [True, False]
 
     @pytest.mark.parametrize(
         ("action", "message"),
