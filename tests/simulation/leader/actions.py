@@ -25,6 +25,7 @@ from warren.model.nodes import Availability, Node
 from warren.model.pushed_images import COPIES, PushedImage
 from warren.model.rankings import RankingSpec
 from warren.model.services import ServiceSpec
+from warren.model.volume_drivers import DriverTraits
 from warren.model.volumes import VolumeHold, VolumeSpec
 from warren.state import commands as c
 from warren.state import mounts
@@ -281,10 +282,11 @@ class Actions:
         cluster = self._cluster
         for name in {mount.source for mount in mounts.volume_mounts(spec)}:
             if name not in cluster.state.volumes:
-                driver = "nfs" if name.startswith("nfs-") else "local"
+                driver = next((d for d in ("ceph", "nfs") if name.startswith(f"{d}-")), "local")
+                traits = DriverTraits(exclusive=True) if driver == "ceph" else None
                 volume = VolumeSpec(name=name, driver=driver, shared=name == "shared")
                 put = c.PutVolume(spec=volume, id="v1", expected_version=0, now=cluster.now)
-                cluster.request(put)
+                cluster.request(replace(put, traits=traits))
 
     def _push(self, name: str) -> str:
         """Pushes an image, and returns its reference."""

@@ -431,7 +431,7 @@ class Cluster:
         description = NodeDescription(
             cpus=4,
             memory=Bytes(4 * GIB),
-            volume_drivers=("local", "nfs"),
+            volume_drivers=("ceph", "local", "nfs"),
             bind_paths=("/srv",) if is_odd else (),
             allows=Allowances(host_network=True),
             features=ALL_FEATURES,

@@ -214,7 +214,7 @@ class ManifestGenerator:
             manifest["mode"] = "global"
             del manifest["replicas"]
         elif self._uses("volumes", 0.35):
-            source = f"{pick(['', '', '', 'nfs-'])}{name}-one"
+            source = f"{pick(['', '', 'ceph-', 'nfs-'])}{name}-one"
             manifest |= {"replicas": 1, "mounts": [{"source": source, "target": "/data"}]}
         else:
             if self._uses("stateful", 0.5):
