@@ -100,8 +100,11 @@ class Rejections:
         name, reason = _named(config, rendered, alerts) or await _bisect(config, alerts, check)
         if name in config.sites:
             site = config.sites[name]
-            log.warning("not serving route %s: HAProxy rejected it: %s", site.route.id, reason)
-            message = f"HAProxy rejected the route: {reason}"
+            message, about = (
+                f"HAProxy rejected the route: {reason}",
+                {"service": site.route.service},
+            )
+            log.warning("not serving route %s: %s", site.route.id, message, extra=about)
             self._sites[name] = _Rejection(inputs=_inputs(config, site), reason=message)
         else:
             secret = name.removesuffix(tls.certificate_name(""))

@@ -485,7 +485,7 @@ async def test_haproxy_starts_with_the_last_configuration_without_the_agent(
 
 
 async def test_a_route_that_haproxy_rejects_is_skipped_and_reported(
-    edge: Edge, process: Process
+    edge: Edge, process: Process, caplog: pytest.LogCaptureFixture
 ) -> None:
     good = EdgeRoute(id="web.routes[0]", route=a_route(), service="web", target=8080)
     bad = EdgeRoute(id="web.routes[1]", route=a_route("b.example"), service="web", target=-1)
@@ -494,6 +494,7 @@ async def test_a_route_that_haproxy_rejects_is_skipped_and_reported(
 
     assert problems.keys() == {"web.routes[1]"}
     assert problems["web.routes[1]"].startswith("HAProxy rejected the route: ")
+    assert {vars(r).get("service") for r in caplog.records if "rejected" in r.message} == {"web"}
     assert [(await ask(host)).status for host in ("shop.example", "b.example")] == [200, 503]
 
 
