@@ -7,7 +7,7 @@ apply, including dry runs.
 
 import sys
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from itertools import count
 
@@ -25,7 +25,6 @@ from warren.core.plans.simulation import (
 from warren.core.rollouts import actions, analyses, hooks, prepull, rolling, rollout
 from warren.core.rollouts.contexts import RolloutContext, RolloutStep
 from warren.model.errors import WarrenError
-from warren.model.records import replace
 from warren.model.rollouts import AnalysisRecord, Rollout, RolloutPhase, RolloutState
 from warren.model.services import HIDDEN, ServiceMode
 from warren.model.tasks import Task, TaskState
@@ -129,10 +128,11 @@ class _RolloutRecorder:
     def _run_rounds(self) -> None:
         for _ in range(_ROUNDS_MAX):
             live = self._simulation.service.live_rollout
+            # Like the leader, this takes all steps that are possible before it changes a task.
+            has_advanced = live is not None and self._advance(live)
             if len(self.recorded) > STEPS_MAX:
                 return
-            # Like the leader, this takes all steps that are possible before it changes a task.
-            if (live is not None and self._advance(live)) or self._step_tasks():
+            if self._step_tasks() or has_advanced:
                 continue
             if live is None or not self._wait():
                 return
@@ -191,16 +191,22 @@ class _RolloutRecorder:
         return self._step[1]
 
     def _advance(self, live: Rollout) -> bool:
-        after = self._next_step().rollout
+        """Takes all possible steps. Like the leader, it decides them from the same state."""
+        simulation, context, after = self._simulation, self._context(), self._next_step().rollout
         if after == live:
             return False
-        early, simulation = None, self._simulation
-        if after.batches and prepull.is_needed(simulation.state, simulation.service):
-            early = simulation.step()  # Empty slots are filled while the first batch waits.
-            after = self._next_step().rollout
-        self._set(live, after)
-        if early is not None:
-            self._record_round(early)
+        for _ in range(_ROUNDS_MAX):
+            early = None
+            if after.batches and prepull.is_needed(simulation.state, simulation.service):
+                early = simulation.step()  # Empty slots are filled while the first batch waits.
+                context, after = self._context(), self._next_step().rollout
+            self._set(live, after)
+            if early is not None:
+                self._record_round(early)
+            live = simulation.service.rollouts[-1]
+            after = rollout.next_step(replace(context, rollout=live)).rollout
+            if after == live:
+                break
         return True
 
     def _set(self, before: Rollout, after: Rollout) -> None:

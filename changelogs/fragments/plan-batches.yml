@@ -1,0 +1,3 @@
+---
+bugfixes:
+  - The plan of a rollout in a full cluster chooses the same batches as the rollout does.
