@@ -56,6 +56,17 @@ def test_adds_only_the_inventory_of_the_selected_cluster(
     assert executed.value.args == (expected.replace("./", f"{tmp_path}/inventories/"), context)
 
 
+@pytest.mark.parametrize(("name", "expected"), [("deploy-service", "0"), ("mine.yml", None)])
+def test_only_a_users_playbook_warns_that_it_has_no_hosts(name, expected, monkeypatch) -> None:
+    environment = {}
+    monkeypatch.delenv("ANSIBLE_LOCALHOST_WARNING", raising=False)
+    monkeypatch.setattr(os, "execve", lambda _program, _words, given: environment.update(given))
+
+    main(["playbook", name])
+
+    assert environment.get("ANSIBLE_LOCALHOST_WARNING") == expected
+
+
 def test_an_unknown_playbook_lists_the_known_ones(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["playbook", "deploy"]) == 1
 

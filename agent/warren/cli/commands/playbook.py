@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 EXAMPLES = ("examples", "extensions")
 """The directories that the documentation refers to."""
 _SELECTS_CLUSTER = re.compile(r"-[vbkKCDJ]*i|--inv|.*\bwarren_context\b", re.DOTALL)
+_WITHOUT_HOSTS = {"ANSIBLE_LOCALHOST_WARNING": "0", "ANSIBLE_INVENTORY_UNPARSED_WARNING": "0"}
+"""Most of the collection's playbooks need no hosts, and the others say so if they have none."""
 
 
 def register(subparsers: Subparsers, shared: argparse.ArgumentParser) -> None:
@@ -62,7 +64,8 @@ def run(options: Options) -> int:
     _add_context_option(own)
     _, words = argparse.ArgumentParser.parse_known_args(own, options.words, options)
     ansible = playbooks.find(needs_runner=False)
-    arguments, context = [playbook_of(options.name, ansible), *words], options.context
+    playbook = playbook_of(options.name, ansible)
+    arguments, context = [playbook, *words], options.context
     if not os.environ.get("ANSIBLE_INVENTORY") and not any(map(_SELECTS_CLUSTER.match, words)):
         cluster = clusters.of_context(context)
         if cluster.inventory:
@@ -73,7 +76,8 @@ def run(options: Options) -> int:
     shown = ansible.shell_command(arguments[: len(arguments) - len(words)]) + " …" * bool(words)
     common.print_stderr(" ".join(("+", *(f"{k}={v}" for k, v in variables.items()), shown)))
     sys.stderr.flush()
-    environment = ansible.shell_environment() | variables
+    quiet = _WITHOUT_HOSTS if playbook.startswith(f"{playbooks.COLLECTION}.") else {}
+    environment = quiet | ansible.shell_environment() | variables
     if context:  # It would take precedence over WARREN_CONTEXT.
         environment.pop("WARREN_ENDPOINTS", None)
     program = ansible.program("ansible-playbook")
