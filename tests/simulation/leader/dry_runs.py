@@ -57,6 +57,12 @@ class DryRun(Observer):
                 self._is_disturbed |= name != self._name or not self._name
                 stopped = service.rollout.backwards or service.rollout.state is RolloutState.PAUSED
                 self._has_ended |= stopped
+                if was.rollout is not None and service.rollout.batches > was.rollout.batches:
+                    # A plan cannot know that a start takes longer than the delay between batches.
+                    tasks = (t for t in change.before.tasks_of(name) if t.name in self._waited)
+                    self._is_disturbed |= any(
+                        t.wanted and not t.ready and t.revision != service.revision for t in tasks
+                    )
         for _, was, task in maps.changes(change.before.tasks, change.after.tasks):
             if task is None or not task.node_id or self._has_ended:
                 continue
@@ -91,8 +97,10 @@ class DryRun(Observer):
         awaited = "wait for promot" if is_blocked else "wait for"
         if self._has_ended and any(awaited in line for line in self._lines):
             return  # A dependency or a deadline for the promotion has ended the rollout.
-        if self._has_ended and any("must succeed" in line for line in self._lines):
-            return  # The hook has had no node.
+        service = self._cluster.state.services.get(self._name)
+        is_preparing = service and service.live_rollout and service.live_rollout.prepares
+        if (self._has_ended or is_preparing) and any("must succeed" in x for x in self._lines):
+            return  # The hook has had no node, or waits for its own dependencies.
         if any("(now: " in line or re.search(r"job \S+ not found", line) for line in self._lines):
             return  # The plan says that a dependency is not met, or that a hook is missing.
         self._cluster.counts["dry runs compared"] += 1
