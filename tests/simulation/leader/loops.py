@@ -91,7 +91,7 @@ class LeaderLoops:
             move, names = phases.move_of(volumes[0]), [each.spec.name for each in volumes]
             if not move.blocks_tasks:
                 needed = move_images.needed(state, volumes[0].node_id, names)
-                pull = partial(self._pull_on, move.target_id, needed)
+                pull = partial(self._pull_for_move, volumes[0].node_id, move.target_id, needed)
                 yield move_id, (move_id, repr(needed)), pull
         for service in state.rolling().values():
             if prepull.is_needed(state, service):
@@ -105,6 +105,15 @@ class LeaderLoops:
             return PrepullStatus()
         problem = self._cluster.pull(worker, needed)
         return PrepullStatus(problem) if problem else None
+
+    def _pull_for_move(
+        self, source_id: str, target_id: str, needed: Iterable[TaskTemplate]
+    ) -> PrepullStatus | None:
+        status = self._pull_on(target_id, needed)
+        new = move_images.needed_by_source(self._cluster.state, source_id, needed)
+        if status is None and new and self._pull_on(source_id, new) == PrepullStatus():
+            return PrepullStatus()
+        return status
 
     def _pull_for_rollout(self, service: Service) -> PrepullStatus | None:
         cluster, needed = self._cluster, tuple(containers.containers_of(service.spec))

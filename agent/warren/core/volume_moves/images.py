@@ -4,13 +4,14 @@
 before that has succeeded. The prediction serves dry runs, which must not pull anything.
 """
 
-from collections.abc import Collection, Container
+from collections.abc import Collection, Container, Iterable
 
 from warren.core.images import copies
 from warren.core.placement import desired_revisions
 from warren.core.rollouts import prepull
 from warren.model import containers
 from warren.model.services import PullPolicy, Service, TaskTemplate
+from warren.model.tasks import TaskState
 from warren.model.views import NodeImages
 from warren.state import images, mounts
 from warren.state.cluster import ClusterState
@@ -36,6 +37,15 @@ def needed(state: ClusterState, node_id: str, volumes: Collection[str]) -> tuple
                 if pull not in found:
                     found.append(pull)
     return tuple(found)
+
+
+def needed_by_source(
+    state: ClusterState, node_id: str, needed: Iterable[TaskTemplate]
+) -> tuple[TaskTemplate, ...]:
+    """Returns the containers that are new to the source, where the tasks start if a move fails."""
+    running = (task for task in state.tasks_on(node_id) if task.status.state is TaskState.RUNNING)
+    present = {image for task in running for image in containers.all_images(task.template)}
+    return tuple(each for each in needed if each.image not in present)
 
 
 def needs_registry(container: TaskTemplate, present: NodeImages) -> bool:

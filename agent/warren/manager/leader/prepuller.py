@@ -37,6 +37,7 @@ from warren.model.errors import DeadlineExceeded, FailedPrecondition, Unavailabl
 from warren.model.rollouts import RolloutState
 from warren.model.services import Service, TaskTemplate
 from warren.model.views import NodeImages
+from warren.model.volumes import Volume
 from warren.retrying import RetryBackoff
 from warren.state import images
 from warren.state.cluster import ClusterState
@@ -177,16 +178,19 @@ class ImagePrepuller:
             if move_id not in moving or moving[move_id][1] != pull.containers:
                 self._moves.pop(move_id).job.cancel()
         for move_id in moving.keys() - self._moves.keys():
-            target_id, needed = moving[move_id]
-            job = group.create_task(self._fetch_for_move(move_id, target_id, needed))
+            volume, needed = moving[move_id]
+            job = group.create_task(self._fetch_for_move(state, volume, needed))
             self._moves[move_id] = _MovePull(needed, job)
 
     async def _fetch_for_move(
-        self, move_id: str, target_id: str, needed: Sequence[TaskTemplate]
+        self, state: ClusterState, volume: Volume, needed: Sequence[TaskTemplate]
     ) -> None:
-        problem = await self._pull_each(target_id, needed)
-        self._moves[move_id].status = PrepullStatus(failed=problem) if problem else None
-        self._liveness.updates.set(move_id)
+        move, source_id = phases.move_of(volume), volume.node_id
+        problem = await self._pull_each(move.target_id, needed)
+        if not problem:  # A source that cannot pull must not keep its volumes from leaving.
+            await self._pull_each(source_id, move_images.needed_by_source(state, source_id, needed))
+        self._moves[move.id].status = PrepullStatus(failed=problem) if problem else None
+        self._liveness.updates.set(move.id)
 
     async def _pull_each(self, node_id: str, needed: Sequence[TaskTemplate]) -> str:
         """Returns the first error, or "". Never raises, because that would stop the manager."""
@@ -290,13 +294,13 @@ async def _policy_problem(session: Session, container: TaskTemplate) -> str:
     return prepull.policy_problem(container, convert.from_message(listed, NodeImages))
 
 
-def _moving(state: ClusterState) -> dict[str, tuple[str, Sequence[TaskTemplate]]]:
-    """Returns the target's ID and the containers of each move that has yet to stop tasks."""
-    found: dict[str, tuple[str, Sequence[TaskTemplate]]] = {}
+def _moving(state: ClusterState) -> dict[str, tuple[Volume, Sequence[TaskTemplate]]]:
+    """Returns a volume and the containers of each move that has yet to stop tasks."""
+    found: dict[str, tuple[Volume, Sequence[TaskTemplate]]] = {}
     for move_id, volumes in phases.live_moves(state).items():
         move, names = phases.move_of(volumes[0]), [each.spec.name for each in volumes]
         if not move.blocks_tasks:
-            found[move_id] = move.target_id, move_images.needed(state, volumes[0].node_id, names)
+            found[move_id] = volumes[0], move_images.needed(state, volumes[0].node_id, names)
     return found
 
 

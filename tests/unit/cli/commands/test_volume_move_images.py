@@ -124,6 +124,20 @@ def test_an_image_that_is_deployed_while_the_move_waits_is_pulled_too(
     assert ("m2", "pg:2") in manager.hosts.prepulled
 
 
+def test_the_source_pulls_a_new_image_in_case_the_move_fails(
+    warren: Run, manager: InMemoryManager, deploy: Deploy
+) -> None:
+    deploy()
+    warren("node", "update", "m1", "--availability", "pause")
+    deploy(image="pg:2")
+
+    warren(*DRAIN.split())
+    move = wait_move(manager, lambda move: not move.live)
+
+    assert move.phase is MovePhase.DONE
+    assert ("m1", "pg:2") in manager.hosts.prepulled
+
+
 @pytest.mark.parametrize("flags", [(), ("--dry-run",)])
 @pytest.mark.parametrize(("pull", "reason"), [("missing", DELETED), ("never", NEVER)])
 def test_an_image_that_the_target_cannot_get_is_refused(
