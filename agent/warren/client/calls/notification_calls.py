@@ -4,7 +4,7 @@ from warren.api import warren_pb2
 from warren.client.calls.rpc import RpcCalls
 from warren.model.problems import ProblemView
 
-_DELIVERY_SECONDS = 30.0
+_DELIVERY_SECONDS = 95.0
 
 
 class NotificationCalls(RpcCalls):

@@ -13,7 +13,8 @@ from warren.drivers.host import commands
 from warren.model.errors import DriverError
 from warren.model.problems import Severity
 
-DEADLINE = timedelta(seconds=25)
+DEADLINE = timedelta(seconds=90)
+"""Allows for an overloaded host, because a message whose sender is killed may arrive twice."""
 _PROGRAM = (sys.executable, "-P", "-m", "warren.drivers.outbound.notification_program")
 _PROCESSES_MAX = 3
 
