@@ -16,6 +16,7 @@ from warren.state.cluster import ClusterState
 
 SMOKE = "smoke check"
 _STOPPED = (TaskState.LOST, TaskState.STOPPED, TaskState.STOPPING)
+_RETRYING = (TaskState.PREPARING, TaskState.STARTING)
 
 
 def explain(state: ClusterState, task: Task) -> str:
@@ -28,6 +29,8 @@ def explain(state: ClusterState, task: Task) -> str:
         cause = f"not healthy yet: {status.health_output}"
     if not cause and status.exit_code is not None:
         cause = f"exit code {status.exit_code}"
+    elif status.message and status.failures and status.exit_code and status.state in _RETRYING:
+        cause = f"exit code {status.exit_code}, then {cause}"  # The message is the next attempt's.
     line = status.last_log if status.last_log not in cause else ""
     details = "; last log line: ".join(part for part in (cause, line) if part)
     where = f"{task.name} on {names.node_name(state, task)}"

@@ -87,6 +87,15 @@ def test_a_service_without_replicas_has_converged_when_nothing_runs() -> None:
             "web.1 on m1 failed once: exit code 7",
         ),
         (
+            [
+                a_task(
+                    1, "m1", state=TaskState.PREPARING, failures=1, exit_code=7, message="pulling"
+                )
+            ],
+            1,
+            "web.1 on m1 failed once: exit code 7, then pulling",
+        ),
+        (
             [a_task(1, "m1", state=TaskState.FAILED)],
             1,
             "web.1 on m1 failed",
