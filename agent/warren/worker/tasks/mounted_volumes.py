@@ -54,10 +54,8 @@ class MountedVolumes:
 async def release_all(config: Config) -> list[str]:
     """Has driver programs unmount their volumes while no agent runs, and returns the errors."""
     host = ProgramHost(mounts_dir=config.mounts_dir, volumes_dir=config.volumes_dir)
-    errors = []
-    for volume in MountedVolumes(
-        config.state_dir / "worker" / DIRECTORY_NAME
-    ).by_directory.values():
+    mounted, errors = MountedVolumes(config.state_dir / "worker" / DIRECTORY_NAME), []
+    for volume in mounted.by_directory.values():
         if volume.traits is not None:
             name = volume.spec.driver
             try:
