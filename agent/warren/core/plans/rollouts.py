@@ -204,9 +204,11 @@ class _RolloutRecorder:
             if early is not None:
                 self._record_round(early)
             live = simulation.service.rollouts[-1]
-            after = rollout.next_step(replace(context, rollout=live)).rollout
-            if after == live:
+            step = rollout.next_step(replace(context, rollout=live))
+            if (after := step.rollout) == live:
                 break
+        if step.wake_at is not None and not step.stalls:  # A timed wait needs no second look.
+            self._step = (self._context(), step)
         return True
 
     def _set(self, before: Rollout, after: Rollout) -> None:
