@@ -100,10 +100,8 @@ class Rejections:
         name, reason = _named(config, rendered, alerts) or await _bisect(config, alerts, check)
         if name in config.sites:
             site = config.sites[name]
-            message, about = (
-                f"HAProxy rejected the route: {reason}",
-                {"service": site.route.service},
-            )
+            message = f"HAProxy rejected the route: {reason}"
+            about = {"service": site.route.service}
             log.warning("not serving route %s: %s", site.route.id, message, extra=about)
             self._sites[name] = _Rejection(inputs=_inputs(config, site), reason=message)
         else:
