@@ -6,14 +6,14 @@ Raises gRPC errors unchanged.
 """
 
 import secrets
-from collections.abc import AsyncIterator, Callable, Collection
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime, timedelta
 
 import grpc
 
 from warren.drivers.runtime import containerd_pb2 as own
-from warren.drivers.runtime.containerd_calls import Metadata, ignoring, invoke
+from warren.drivers.runtime.containerd_calls import NAMESPACE, Metadata, ignoring, invoke
 from warren.shielding import shielded
 
 PREFIX = "warren-"
@@ -44,7 +44,7 @@ class Leases:
         labels = {EXPIRE: expiry} | ({_BLOB: staged} if staged else {})
         self._in_use.add(name)
         try:
-            await self._call("Create", own.CreateLeaseRequest(id=name, labels=labels))
+            await create(self._connect(), name, labels, self._namespace)
             yield (*self._namespace, ("containerd-lease", name))
         except BaseException:
             with suppress(grpc.aio.AioRpcError):  # It expires, and the first error matters.
@@ -75,18 +75,37 @@ class Leases:
             await self._delete(dict(leased)["containerd-lease"], collect=True)
 
     async def _idle(self) -> list[own.Lease]:
-        leases = own.Leases.FromString(await self._call("List", own.Nothing())).leases
+        leases = await list_all(self._connect(), self._namespace)
         return [each for each in leases if _BLOB in each.labels and each.id not in self._in_use]
 
     async def _delete(self, name: str, *, collect: bool) -> None:
-        with ignoring(grpc.StatusCode.NOT_FOUND):
-            await self._call("Delete", own.LeaseRequest(id=name, sync=collect))
+        await delete(self._connect(), name, self._namespace, collect=collect)
 
-    async def _call(
-        self, method: str, request: own.CreateLeaseRequest | own.LeaseRequest | own.Nothing
-    ) -> bytes:
-        name = f"leases.v1.Leases/{method}"
-        return await invoke(self._connect(), name, request, _COLLECTION_TIMEOUT, self._namespace)
+
+async def create(
+    channel: grpc.aio.Channel, name: str, labels: Mapping[str, str], namespace: Metadata = NAMESPACE
+) -> None:
+    """Creates an empty lease."""
+    request = own.CreateLeaseRequest(id=name, labels=labels)
+    await invoke(channel, "leases.v1.Leases/Create", request, _COLLECTION_TIMEOUT, namespace)
+
+
+async def list_all(
+    channel: grpc.aio.Channel, namespace: Metadata = NAMESPACE
+) -> Sequence[own.Lease]:
+    """Returns the leases of the namespace, including containerd's own."""
+    method = "leases.v1.Leases/List"
+    listed = await invoke(channel, method, own.Nothing(), _COLLECTION_TIMEOUT, namespace)
+    return own.Leases.FromString(listed).leases
+
+
+async def delete(
+    channel: grpc.aio.Channel, name: str, namespace: Metadata = NAMESPACE, *, collect: bool
+) -> None:
+    """Deletes a lease if it exists. With `collect`, it also waits for the garbage collection."""
+    with ignoring(grpc.StatusCode.NOT_FOUND):
+        request = own.LeaseRequest(id=name, sync=collect)
+        await invoke(channel, "leases.v1.Leases/Delete", request, _COLLECTION_TIMEOUT, namespace)
 
 
 async def add(channel: grpc.aio.Channel, leased: Metadata, resource: own.LeaseResource) -> None:

@@ -43,13 +43,12 @@ class PullRecords:
         self._running.add(name)
         try:
             with ignoring(grpc.StatusCode.UNIMPLEMENTED):  # The runtime is not containerd.
-                request = own.CreateLeaseRequest(id=name, labels=labels)
-                await invoke(self._connect(), "leases.v1.Leases/Create", request, _TIMEOUT)
+                await content_leases.create(self._connect(), name, labels)
             yield
         finally:
             self._running.discard(name)
             try:
-                await shielded(self._delete(name, collect=False))
+                await shielded(content_leases.delete(self._connect(), name, collect=False))
             except grpc.aio.AioRpcError:  # A record that stayed would discard a later pull too.
                 self._has_recovered = False
 
@@ -58,8 +57,7 @@ class PullRecords:
         async with self._recovering:
             if not self._has_recovered:
                 with ignoring(grpc.StatusCode.UNIMPLEMENTED):
-                    listed = await invoke(self._connect(), "leases.v1.Leases/List", own.Nothing())
-                    await self._end_pulls(own.Leases.FromString(listed).leases)
+                    await self._end_pulls(await content_leases.list_all(self._connect()))
                 self._has_recovered = True
 
     async def _end_pulls(self, leases: Sequence[own.Lease]) -> None:
@@ -73,8 +71,8 @@ class PullRecords:
                 await self._remove_if_newer(image, began)
                 for lease in filter(_is_of_a_pull, leases):
                     if lease.created_at.ToNanoseconds() >= began:
-                        await self._delete(lease.id, collect=False)
-            await self._delete(record.id, collect=True)
+                        await content_leases.delete(self._connect(), lease.id, collect=False)
+            await content_leases.delete(self._connect(), record.id, collect=True)
 
     async def _remove_if_newer(self, image: str, began: int) -> None:
         """Removes the image unless the node had it before the pull, under any name."""
@@ -86,11 +84,6 @@ class PullRecords:
             if each.name == image_id and each.created_at.ToNanoseconds() >= began:
                 removal = cri.RemoveImageRequest(image=cri.ImageSpec(image=image_id))
                 await images.RemoveImage(removal, timeout=_TIMEOUT)
-
-    async def _delete(self, name: str, *, collect: bool) -> None:
-        with ignoring(grpc.StatusCode.NOT_FOUND):
-            request = own.LeaseRequest(id=name, sync=collect)
-            await invoke(self._connect(), "leases.v1.Leases/Delete", request, _TIMEOUT)
 
 
 def _boot_id() -> str:

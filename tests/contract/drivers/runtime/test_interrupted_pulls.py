@@ -77,7 +77,7 @@ def die_during_pull(ensure, monkeypatch):
 
     async def pull(image):
         with monkeypatch.context() as patch:
-            patch.setattr(interrupted_pulls.PullRecords, "_delete", AsyncMock())
+            patch.setattr(content_leases, "delete", AsyncMock())
             patch.setattr(image_syncing, "sync", AsyncMock(side_effect=asyncio.CancelledError))
             with pytest.raises(asyncio.CancelledError):
                 await ensure(image)
