@@ -71,23 +71,19 @@ def entered(name: str | Path) -> Iterator[None]:
 
 
 def run(command: str, *, netns: str = "", text: str = "") -> str:
-    """Runs a command line, optionally in `netns`, and returns its output."""
-    printed, code = attempt(command, netns=netns, text=text)
-    assert code == 0, f"{command}: {printed}"
-    return printed
+    """Runs a command line, optionally in `netns`, and returns its standard output.
+
+    Warnings are left out, because `ip` prints some about namespaces that other tests are creating.
+    """
+    finished = _execute(command, netns, text)
+    assert finished.returncode == 0, f"{command}: {finished.stdout}{finished.stderr}"
+    return finished.stdout
 
 
 def attempt(command: str, *, netns: str = "", text: str = "") -> tuple[str, int]:
-    """Runs a command line that may fail, and returns its output and exit code."""
-    finished = subprocess.run(
-        [*(("ip", "netns", "exec", netns) if netns else ()), *command.split()],
-        input=text,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        check=False,
-    )
-    return finished.stdout, finished.returncode
+    """Runs a command line that may fail, and returns its output, errors included, and exit code."""
+    finished = _execute(command, netns, text)
+    return finished.stdout + finished.stderr, finished.returncode
 
 
 def silence(netns: str) -> None:
@@ -109,6 +105,11 @@ def processes_with(argument: str) -> list[int]:
         if argument.encode() in command:
             found.append(int(directory.name))
     return found
+
+
+def _execute(command: str, netns: str, text: str) -> subprocess.CompletedProcess[str]:
+    argv = [*(("ip", "netns", "exec", netns) if netns else ()), *command.split()]
+    return subprocess.run(argv, input=text, capture_output=True, text=True, check=False)
 
 
 def _check(result: int) -> None:
