@@ -101,9 +101,9 @@ class NodeInfo:
         """Raises the usage to what the node will have later, wherever that is more."""
         self.memory = max(self.memory, later.memory)
         self.millicpus = max(self.millicpus, later.millicpus)
-        self.host_ports = _highest(self.host_ports, later.host_ports)
-        self.devices = _highest(self.devices, later.devices)
-        self.live_by_service = _highest(self.live_by_service, later.live_by_service)
+        self.host_ports = highest(self.host_ports, later.host_ports)
+        self.devices = highest(self.devices, later.devices)
+        self.live_by_service = highest(self.live_by_service, later.live_by_service)
 
     def _reserve(self, task: Task, ports: Sequence[Port], sign: int) -> None:
         reserved = containers.reservations(task.template)
@@ -129,7 +129,8 @@ class NodeInfo:
             self.wanted_of_revision[key] = self.wanted_of_revision.get(key, 0) + tasks
 
 
-def _highest(one: Mapping[K, int], other: Mapping[K, int]) -> dict[K, int]:
+def highest(one: Mapping[K, int], other: Mapping[K, int]) -> dict[K, int]:
+    """Returns the higher count for each key."""
     return {**one, **{key: max(count, one.get(key, 0)) for key, count in other.items()}}
 
 

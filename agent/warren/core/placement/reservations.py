@@ -108,21 +108,29 @@ def steps(state: ClusterState) -> Generator[None, None, Reservations]:
 
 def node_infos(
     state: ClusterState,
-    services: Iterable[str],
+    services: Collection[str],
     *,
     stopping: bool = True,
     without: Container[SlotKey] = (),
 ) -> tuple[NodeInfo, ...]:
-    """Returns `filters.node_infos` with the reservations, except those of the given slots."""
-    nodes = filters.node_infos(state, services, stopping=stopping)
-    if claims := for_state(state).claims:
-        by_id = {each.node.id: each for each in nodes}
-        for claim in claims:
-            if slot_key(claim.task) not in without:
-                usage = by_id[claim.node_id]
-                usage.add(claim.task, _ports(state, claim.task))
-                usage.wanted[claim.task.service] -= 1  # Nothing can be placed `with` it yet.
-    return nodes
+    """Returns `filters.node_infos` with the reservations, except those of the given slots.
+
+    A successor takes the room that stopping tasks leave, so a node counts the larger of the two.
+    """
+    claims = [each for each in for_state(state).claims if slot_key(each.task) not in without]
+    if not claims:
+        return filters.node_infos(state, services, stopping=stopping)
+    later = {each.node.id: each for each in filters.node_infos(state, services, stopping=False)}
+    for claim in claims:
+        usage = later[claim.node_id]
+        usage.add(claim.task, _ports(state, claim.task))
+        usage.wanted[claim.task.service] -= 1  # Nothing can be placed `with` it yet.
+    if stopping:
+        current = filters.node_infos(state, services)
+        for each in current:
+            later[each.node.id].cover(each)
+        usage.writers |= filters.highest(usage.writers, current[0].writers)  # All nodes share it.
+    return tuple(later.values())
 
 
 def slot_key(task: Task) -> SlotKey:

@@ -12,13 +12,14 @@ from warren.model.errors import FailedPrecondition, WarrenError
 from warren.model.nodes import Availability, NodeState
 from warren.model.rollouts import UpdatePolicy
 from warren.model.services import Placement, Service
-from warren.model.tasks import TaskState
+from warren.model.tasks import DesiredState, TaskState
 from warren.model.volume_moves import MovePhase, VolumeLeftover, VolumeMove
 from warren.model.volumes import HOLD_LABEL, Volume
 from warren.state import commands as c
 from warren.state.apply import apply
-from warren.testing.builders import a_mount, a_node, a_ranking, a_service, a_state, a_volume
+from warren.testing.builders import GIB, a_mount, a_node, a_ranking, a_service, a_state, a_volume
 
+from tests.unit.core.global_kit import reserving
 from tests.unit.core.rollout_kit import NODES, World
 
 DATA = a_volume("data", node="w1")
@@ -122,6 +123,28 @@ def test_the_task_runs_during_the_copy_and_is_replaced_on_the_target() -> None:
     volume = cluster.state.volumes["data"]
     assert (volume.id, volume.node_id) == (cluster.move().copy_id, "w2")
     assert volume.leftovers == (VolumeLeftover(id="v1", node_id="w1", node_name="w1"),)
+
+
+@pytest.mark.parametrize("has_stopped", [False, True])
+def test_a_task_and_its_successor_on_the_target_count_once(has_stopped: bool) -> None:
+    on_w2 = Placement(constraints=("node.name == w2",))
+    cluster = Cluster(
+        a_service("db", mounts=(a_mount(),), resources=reserving(GIB)),
+        a_service("web", placement=on_w2, resources=reserving(3 * GIB)),
+        DATA,
+    )
+    cluster.request()
+    if has_stopped:
+        cluster.enter(MovePhase.WAITING)
+    (web,) = cluster.state.tasks_of("web")
+    cluster.apply(c.SetTaskDesired(task_id=web.id, desired=DesiredState.STOPPED))
+
+    if not has_stopped:
+        cluster.enter(MovePhase.WAITING)
+    cluster.verify()
+    cluster.settle()
+
+    assert cluster.ready() == {"db.1": "w2", "web.1": "w2"}
 
 
 @pytest.mark.parametrize("has_stopped", [False, True])
