@@ -34,6 +34,9 @@ def repository(private_network, file_name):
     manifest = blobs.manifest({file_name: CONTENT}, {f"other-{file_name}": b""})
 
     class Registry(BaseHTTPRequestHandler):
+        # containerd 2 tries TLS first, and uses HTTP only if the reply has a status line.
+        default_request_version = "HTTP/1.0"
+
         def do_HEAD(self):
             digest = self.path.rpartition("/")[2]
             data = blobs.data.get(digest) or blobs.data[manifest.blob.digest]
