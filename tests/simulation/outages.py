@@ -102,8 +102,8 @@ class OutageSimulation:
             self._after(back_after(name), partial(self._connect, name, self._sessions[name]))
 
     def elect(self, back_after: Callable[[str], float]) -> None:
-        """Starts a new term, in which each live node takes its time to find the leader."""
-        self.liveness.reset(nodes.initial_heartbeats(self.state, at(self.clock)))
+        """Replaces the first manager as the leader. Each live node takes its time to follow."""
+        self.liveness.reset(nodes.initial_heartbeats(self.state, at(self.clock)), MANAGERS[0])
         self._reconciliation = Reconciliation()
         self.disconnect((each for each in self.names if each not in self.dead), back_after)
         self._look(0.0)

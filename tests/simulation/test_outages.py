@@ -104,6 +104,14 @@ def nodes_reconnect_slowly(cluster: OutageSimulation) -> None:
     cluster.require_repaired()
 
 
+def the_worker_of_another_manager_is_late(cluster: OutageSimulation) -> None:
+    """Its longer timeout keeps it with the frozen leader, whose own worker is on time."""
+    cluster.elect(lambda name: DOWN_AFTER + 1 if name == MANAGERS[1] else 2)
+    cluster.run(DOWN_AFTER + 3)
+
+    cluster.require_repaired()
+
+
 def a_worker_gives_up_as_the_new_leader_accepts_it(cluster: OutageSimulation) -> None:
     """The leader has heard it once, and its next attempt waits behind all other nodes."""
     length = cluster.random.uniform(8, 25)
@@ -158,6 +166,7 @@ WAITS: tuple[Scenario, ...] = (
     a_short_partition_leaves_one_straggler,
     the_managers_are_cut_off_for_minutes,
     nodes_reconnect_slowly,
+    the_worker_of_another_manager_is_late,
     a_worker_gives_up_as_the_new_leader_accepts_it,
     the_leader_changes_during_the_wait,
     the_leader_is_overloaded,

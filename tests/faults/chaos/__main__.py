@@ -134,7 +134,7 @@ def keep_evidence(hosts: Hosts, directory: Path, known: dict[str, object]) -> No
     directory.mkdir(parents=True)
     (directory / "run.json").write_text(json.dumps(known))
     for host, text in hosts.run_all(
-        "journalctl -u warren-manager -u warren-etcd --no-pager -o short-precise", check=False
+        "journalctl -u 'warren-*' --no-pager -o short-precise", check=False
     ).items():
         (directory / f"{host}.log").write_text(text)
     say(f"saved the history and logs in {directory}")

@@ -78,9 +78,15 @@ class _Reconnection:
 class FailureDetector:
     """Remembers heartbeats, and the reasons to distrust their absence."""
 
-    def __init__(self, clock: float = 0.0, ready: Iterable[str] = ()) -> None:
-        """Starts a term at `clock`, in which the `ready` nodes have yet to reconnect."""
+    def __init__(
+        self, clock: float = 0.0, ready: Iterable[str] = (), predecessor: str = ""
+    ) -> None:
+        """Starts a term at `clock`, in which the `ready` nodes have yet to reconnect.
+
+        `predecessor` is the node ID of the previous leader, if it is known and was another manager.
+        """
         self.silence = Silence()
+        self._predecessor = predecessor
         self._heard_at = dict.fromkeys(ready, clock)
         self._assumed = set(self._heard_at)
         """The nodes whose time in `_heard_at` is not that of a real heartbeat."""
@@ -287,8 +293,7 @@ class FailureDetector:
         was_quick = waiting.arrived_at - waiting.started_at < self._down_after
         if was_quick and not waiting.missing:
             return -inf
-        is_one_manager = len(waiting.missing) == 1 and all(map(self._is_manager, waiting.missing))
-        if waiting.reason == _NEW_LEADER and was_quick and is_one_manager:
+        if waiting.reason == _NEW_LEADER and was_quick and waiting.missing == {self._predecessor}:
             return -inf  # The failure of that host explains the election.
         return outages.reconnection_end(
             self._spec, len(self._nodes), waiting.started_at, waiting.arrived_at

@@ -34,21 +34,30 @@ class Leadership:
         over.
         """
         while True:
-            term = await self._wait_elected()
+            term, predecessor = await self._wait_elected()
             logger.info("became the leader in term %d", term)
             async with asyncio.TaskGroup() as group:
-                now = self._context.now()
-                self._liveness.reset(initial_heartbeats(self._context.store.state, now))
+                ready = initial_heartbeats(self._context.store.state, self._context.now())
+                self._liveness.reset(ready, predecessor)
                 loops = [group.create_task(_run_loop(loop)) for loop in self._loops]
                 await self._wait_term_end(term)
                 for loop in loops:
                     loop.cancel()
             logger.info("became a follower in term %d", self._context.store.status.term)
 
-    async def _wait_elected(self) -> int:
-        store = self._context.store
-        await wait_until(self._context.is_leader, store.changes)
-        return store.status.term
+    async def _wait_elected(self) -> tuple[int, str]:
+        """Returns the new term, and the node ID of the last manager that this one has followed."""
+        store, own_id, followed = self._context.store, self._context.membership.node_id, ""
+
+        def is_elected() -> bool:
+            nonlocal followed
+            for member in store.status.roster:
+                if member.address == store.status.leader and member.node_id != own_id:
+                    followed = member.node_id
+            return self._context.is_leader()
+
+        await wait_until(is_elected, store.changes)
+        return store.status.term, followed
 
     async def _wait_term_end(self, term: int) -> None:
         store = self._context.store

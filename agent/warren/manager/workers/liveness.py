@@ -50,9 +50,9 @@ class NodeLiveness:
         self.awaited: frozenset[int] = frozenset()
         """The indexes that the reconciler is waiting for all nodes to apply. It sets this field."""
 
-    def reset(self, node_ids: Iterable[str]) -> None:
+    def reset(self, node_ids: Iterable[str], predecessor: str = "") -> None:
         """Starts a new term, and assumes that the given nodes have just sent a heartbeat."""
-        self._detector = FailureDetector(self._clock(), node_ids)
+        self._detector = FailureDetector(self._clock(), node_ids, predecessor)
         self._reported.clear()
         self._applied.clear()
         self.late_since.clear()

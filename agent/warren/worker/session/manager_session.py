@@ -419,6 +419,8 @@ class ManagerSession:
         if self._received is None:
             log.info("established a session with manager %s", self.target)
             self._context.applied_index.begin_session()
+        else:
+            self._timeouts = 0  # A busy session sends no heartbeats, and so gets no responses.
         self._reasons.clear()
         self._received = self._base = assignment
         self._resume_token = b""  # If the next line fails, the next session starts from scratch.

@@ -8,11 +8,12 @@ from warren.manager.leader.leadership import Leadership
 from warren.manager.leader.reconciler import Reconciler
 from warren.manager.workers.liveness import NodeLiveness
 from warren.model.backoff import Backoff
-from warren.model.nodes import NodeState
+from warren.model.nodes import NodeRole, NodeState
 from warren.model.rollouts import RolloutState
 from warren.model.services import Port
 from warren.state.commands import PutService
 from warren.state.versions import COMMANDS_VERSION
+from warren.store.log import LogMember
 from warren.testing.builders import NOON, a_node, a_service, a_spec, a_task, an_update
 
 from tests.unit.manager.manager_kit import Kit, a_cluster_state, a_kit
@@ -75,6 +76,30 @@ async def test_a_new_leader_gives_ready_nodes_time_and_no_others() -> None:
 
         assert contacts.check(state, NOON, COMMANDS_VERSION).statuses == {}
         leadership.cancel()
+
+
+@pytest.mark.parametrize("missing", ["m1", "m2", "m3"])
+async def test_a_new_leader_waits_for_every_node_but_the_one_it_followed(missing) -> None:
+    names, clock = ("m1", "m2", "m3"), [0.0]
+    state = a_cluster_state(nodes=[a_node(name, roles=tuple(NodeRole)) for name in names])
+    async with a_kit(state) as kit:
+        others = (LogMember(node_id=name, address=name, voter=True) for name in names[1:])
+        kit.log.set_members(*kit.context.store.status.roster, *others)
+        kit.log.follow("m2")
+        contacts, loop = NodeLiveness(lambda: clock[0]), Loop()
+        leadership = asyncio.create_task(Leadership(kit.context, contacts, [loop.run]).run())
+        await asyncio.sleep(0)
+        kit.log.lead()
+        await loop.next()
+
+        for second in range(3, 8):
+            clock[0] = second
+            for name in set(names) - {missing}:
+                contacts.record_heartbeat(name, notify=False)
+        statuses = contacts.check(state, NOON, COMMANDS_VERSION).statuses
+        leadership.cancel()
+
+        assert (statuses[missing].state is NodeState.DOWN) == (missing == "m2")
 
 
 async def reconciled(kit: Kit, contacts: NodeLiveness) -> None:

@@ -443,6 +443,17 @@ async def test_the_timeout_doubles_while_the_leader_does_not_respond(tmp_path, c
     assert timeouts[:3] == ["0.3", "0.6", "1.2"]
 
 
+def test_a_session_too_busy_for_heartbeats_gets_the_short_timeout_back() -> None:
+    session, timeouts = ManagerSession(MagicMock(), ()), []
+    session._timeouts = 1
+
+    for index in (7, 8):
+        session._handle_assignment(an_assignment(index=index), b"")
+        timeouts.append(session._timeout.total_seconds())
+
+    assert timeouts == [6, 3]
+
+
 @in_virtual_time
 @pytest.mark.parametrize(
     ("requested", "is_busy", "count"), [(0, False, 11), (2, False, 6), (0, True, 1)]
