@@ -96,7 +96,7 @@ async def test_a_new_leader_waits_for_every_node_but_the_one_it_followed(missing
             clock[0] = second
             for name in set(names) - {missing}:
                 contacts.record_heartbeat(name, notify=False)
-        statuses = contacts.check(state, NOON, COMMANDS_VERSION).statuses
+            statuses = contacts.check(state, NOON, COMMANDS_VERSION).statuses
         leadership.cancel()
 
         assert (statuses[missing].state is NodeState.DOWN) == (missing == "m2")
