@@ -79,6 +79,7 @@ HOST_FETCH = (
     "python3 -c 'from urllib.request import urlopen;"
     """print(urlopen("http://{}", timeout=5).read().decode())' 2>&1; true"""
 )
+LINKS = "ip -brief address; bridge link; nmcli device; journalctl -n 60 -u NetworkManager -u docker"
 OF_DOCKER = """
 systemctl show --property=MainPID,DropInPaths containerd docker
 find /etc/containerd /etc/docker -type f -exec sha256sum {} + | sort
@@ -251,7 +252,7 @@ def assert_other_traffic_is_blocked() -> None:
         assert "warren_" in on(other, HOST_FETCH.format(f"{mesh}:7446/metrics"))
         assert not is_open(host, FOREIGN_PORT)
         assert ["html" in fetch(each, f"http://{url}") for each in HOSTS] == [False, False]
-        assert on(host, HOST_FETCH.format(f"{container}:81")) == "docker"
+        assert on(host, HOST_FETCH.format(f"{container}:81")) == "docker", on(host, LINKS)
         assert "docker" not in fetch(host, f"http://{container}:81")
         assert fetch(other, f"http://{CLUSTER.address(host)}:8090") == "docker"
         assert "-P FORWARD DROP" in on(host, "iptables -S FORWARD")
