@@ -45,6 +45,10 @@ class Runtime:
     def url(self) -> str:
         return f"http://127.0.0.1:{self.port}/"
 
+    def command_in(self, directory: Path) -> list[str]:
+        """Returns the command with `{directory}` filled in."""
+        return [word.format(directory=directory) for word in self.command]
+
 
 def _own(language: str, port: int) -> tuple[str, ...]:
     return (str(BUILT / language), f"127.0.0.1:{port}", "hosts.txt", *TASKS)
@@ -59,7 +63,8 @@ BARE = Runtime(name="HAProxy", port=8001, command=("haproxy", "-db", "-f", "hapr
 EDGE_NODE = Runtime(
     name=figures.WARREN,
     port=80,
-    command=("haproxy", "-db", "-f", "edge/haproxy.cfg", "-f", "one-thread.cfg"),
+    # HAProxy finds the configuration's scripts only if this path is absolute.
+    command=("haproxy", "-db", "-f", "{directory}/edge/haproxy.cfg", "-f", "one-thread.cfg"),
 )
 PROXIES = (
     EDGE_NODE,
@@ -146,7 +151,7 @@ def _started(runtime: Runtime, directory: Path) -> Iterator[int]:
     log = directory / f"{runtime.port}.log"
     with log.open("wb") as output:
         process = subprocess.Popen(
-            runtime.command, cwd=directory, stdout=output, stderr=subprocess.STDOUT
+            runtime.command_in(directory), cwd=directory, stdout=output, stderr=subprocess.STDOUT
         )
     try:
         deadline = time.monotonic() + WAIT_TIMEOUT
