@@ -53,6 +53,8 @@ def main() -> None:
         client.apply_service(spec, ("image", "replicas"))
         waits.wait_service(client, SERVICE, timeout=timedelta(minutes=5))
         leader, placed = client.get_cluster().leader, client.get_service(SERVICE).node_names
+        if any(placed.count(host) != TASKS_PER_HOST for host in cluster.hosts):
+            raise SystemExit(f"idle: the tasks are not spread evenly: {' '.join(sorted(placed))}")
         time.sleep(SETTLE_SECONDS)
         totals = []
         for host, used in _measure(cluster, options.seconds).items():

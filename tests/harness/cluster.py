@@ -24,6 +24,7 @@ import pytest
 import yaml
 from warren.client import contexts
 from warren.client.client import Client, connect
+from warren.core.placement.condition_filters import is_starting
 from warren.model.errors import WarrenError
 from warren.model.nodes import NodeState
 
@@ -397,10 +398,11 @@ class Cluster:
         self.write_inventory()
 
     def _is_ready(self) -> bool:
-        """Returns True once all nodes have reconnected. Their stored state is always `ready`."""
+        """Returns True once all nodes can get tasks. Their stored state is always `ready`."""
         with suppress(WarrenError), self.client() as client:
             return all(view.reachable for view in client.get_cluster().managers) and all(
-                view.node.status.state is NodeState.READY and not view.conditions_stale
+                view.node.status.state is NodeState.READY
+                and not (view.conditions_stale or is_starting(view.node))
                 for view in client.list_nodes()
             )
         return False
