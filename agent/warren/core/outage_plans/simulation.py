@@ -88,7 +88,7 @@ class SettledCluster:
         """
         queued = (task for task in state.tasks.values() if task.restart_queued)
         state = _with_tasks(state, (replace(task, restart_queued=False) for task in queued))
-        ready = (state.nodes[each].status.since for each in state.ready_node_ids())
+        ready = (scheduler.ready_since(state.nodes[each]) for each in state.ready_node_ids())
         now = max(now, min(ready, default=now) + max(scheduler.STARTUP_TIMEOUTS.values()))
         start = SettledCluster(state, now, Reconciliation(GROUP_SIZE), count(1))
         silent = eligibility.silent_nodes(state)

@@ -189,13 +189,21 @@ def _related_services(state: ClusterState, pending: Iterable[Task]) -> set[str]:
     }
 
 
+def ready_since(node: Node) -> datetime:
+    """Returns when a ready node last started or changed a condition.
+
+    Its status alone is not enough, because no leader marks a node as down in a full shutdown.
+    """
+    return max((node.status.since, *(each.since for each in node.conditions)))
+
+
 def _startup_deadline(nodes: Collection[Node], now: datetime) -> datetime | None:
     """Returns the time until which tasks wait for more nodes, or None if they need not wait.
 
     A node that became ready long ago, or in the future by an earlier leader's clock, shows that the
     cluster was already up.
     """
-    ready = [node.status.since for node in nodes if node.status.state is NodeState.READY]
+    ready = [ready_since(node) for node in nodes if node.status.state is NodeState.READY]
     if not ready or max(ready) > now or min(ready) + max(STARTUP_TIMEOUTS.values()) <= now:
         return None
     awaited = [STARTUP_TIMEOUTS[node.status.state] for node in nodes if _is_awaited(node)]

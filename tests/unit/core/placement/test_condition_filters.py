@@ -123,9 +123,13 @@ def test_no_task_is_preempted_on_a_node_that_cannot_start_another() -> None:
     assert places(made) == ["every node has a full or failing disk (1 of 1)", "w1"]
 
 
-def test_a_cluster_that_comes_up_waits_for_nodes_that_are_starting() -> None:
-    nodes = [a_node("w1"), node_with("w2", a_condition("mesh", "starting"))]
-    made = World(a_state(nodes=nodes, services=[a_service(replicas=2)]), 1)
+@pytest.mark.parametrize("booted", [0, 3600], ids=["new", "rebooted without being marked as down"])
+def test_a_cluster_that_comes_up_waits_for_nodes_that_are_starting(booted: int) -> None:
+    nodes = [
+        node_with(name, replace(a_condition("mesh", state), since=at(booted)))
+        for name, state in (("w1", "ok"), ("w2", "starting"))
+    ]
+    made = World(a_state(nodes=nodes, services=[a_service(replicas=2)]), booted + 1)
     made.run()
     waiting = places(made)
 
