@@ -60,10 +60,16 @@ server:
   local-zone: "site.example." redirect
   local-data: "site.example. A 192.0.2.7"
 """
+UNMANAGED = "interface-name:host0;interface-name:veth???????"
+"""The uplink and Docker's links, whose names are one character shorter than those of Warren's.
+
+These hosts lack udev, whose rules exclude such links. NetworkManager would race with Docker, and
+sometimes take a container's link off the bridge.
+"""
 PREPARE = f"""
 set -e
 ln -sf /run/systemd/resolve/stub-resolv.conf /etc/resolv.conf
-printf '[keyfile]\\nunmanaged-devices=interface-name:host0\\n' > /etc/NetworkManager/conf.d/own.conf
+printf '[keyfile]\\nunmanaged-devices={UNMANAGED}\\n' > /etc/NetworkManager/conf.d/own.conf
 ufw allow 22/tcp
 ufw allow 443/tcp
 ufw allow to {CLUSTER.subnet[200]}/30 port 53
@@ -79,7 +85,6 @@ HOST_FETCH = (
     "python3 -c 'from urllib.request import urlopen;"
     """print(urlopen("http://{}", timeout=5).read().decode())' 2>&1; true"""
 )
-LINKS = "ip -brief address; bridge link; nmcli device; journalctl -n 60 -u NetworkManager -u docker"
 OF_DOCKER = """
 systemctl show --property=MainPID,DropInPaths containerd docker
 find /etc/containerd /etc/docker -type f -exec sha256sum {} + | sort
@@ -252,7 +257,7 @@ def assert_other_traffic_is_blocked() -> None:
         assert "warren_" in on(other, HOST_FETCH.format(f"{mesh}:7446/metrics"))
         assert not is_open(host, FOREIGN_PORT)
         assert ["html" in fetch(each, f"http://{url}") for each in HOSTS] == [False, False]
-        assert on(host, HOST_FETCH.format(f"{container}:81")) == "docker", on(host, LINKS)
+        assert on(host, HOST_FETCH.format(f"{container}:81")) == "docker"
         assert "docker" not in fetch(host, f"http://{container}:81")
         assert fetch(other, f"http://{CLUSTER.address(host)}:8090") == "docker"
         assert "-P FORWARD DROP" in on(host, "iptables -S FORWARD")
@@ -304,12 +309,13 @@ def test_docker_and_the_runtime_rules_of_firewalld_are_untouched(before: dict[st
 @pytest.mark.usefixtures("cluster")
 @pytest.mark.parametrize("host", HOSTS)
 def test_network_manager_leaves_only_the_listed_interfaces_alone(host: str) -> None:
-    task = re.findall(r"veth\w{8}\b", on(host, "ls /sys/class/net"))[0]
+    links = on(host, "ls /sys/class/net")
+    task, docker = (re.findall(rf"veth\w{{{digits}}}\b", links)[0] for digits in (8, 7))
 
     listing = on(host, "nmcli --terse --fields DEVICE,STATE device")
 
     states = dict(line.split(":") for line in listing.splitlines())
-    assert [states[name] for name in ("warren0", task, "host0")] == ["unmanaged"] * 3
+    assert [states[name] for name in ("warren0", task, "host0", docker)] == ["unmanaged"] * 4
     assert states["docker0"] != "unmanaged"
 
 
