@@ -56,6 +56,12 @@ _FIXED_WINDOW: Options = (("grpc.http2.bdp_probe", 0), ("grpc.http2.lookahead_by
 
 The estimation sends a ping for almost every heartbeat, which adds 40% to an idle leader's CPU time.
 """
+_SESSION_WINDOW: Options = (("grpc.http2.bdp_probe", 0), ("grpc.http2.lookahead_bytes", 512))
+"""Lets the leader send only a few messages ahead of a worker. A larger message still passes.
+
+Requests and the end of the session arrive behind those messages. With a larger window, a slow
+worker falls minutes behind, and looks for a new leader only after that one has marked it as down.
+"""
 
 
 def any_of(addresses: Sequence[str]) -> str:
@@ -99,10 +105,21 @@ def for_manager(address: str, credentials: grpc.ChannelCredentials) -> grpc.aio.
 
 
 def for_worker(address: str, credentials: grpc.ChannelCredentials) -> grpc.aio.Channel:
-    """Opens a worker's channel, for its session or for an exec stream."""
+    """Opens a worker's channel for a call or an exec stream."""
+    return _for_node(address, credentials, _FIXED_WINDOW)
+
+
+def for_session(address: str, credentials: grpc.ChannelCredentials) -> grpc.aio.Channel:
+    """Opens a worker's channel for its session."""
+    return _for_node(address, credentials, _SESSION_WINDOW)
+
+
+def _for_node(
+    address: str, credentials: grpc.ChannelCredentials, window: Options
+) -> grpc.aio.Channel:
     options = _options(
         *NODES.options,
-        *_FIXED_WINDOW,
+        *window,
         ("grpc.enable_retries", 0),
         # A subchannel pool shared between channels would delay the retry after a failure, and would
         # keep using the old certificate after a renewal.

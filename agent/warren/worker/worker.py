@@ -10,6 +10,7 @@ import logging
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -153,7 +154,7 @@ class Worker:
         self._drivers = drivers
         self._identity = certificates.files(config.state_dir)
         self._admission = Admission(member.name, config.allows)
-        self._connect = connect or self._connect_with_certificate
+        self._connect = connect or partial(self._connect_with_certificate, channels.for_worker)
         self._host_ends = host_ends
         self._store = AssignmentStore(config.state_dir / "worker" / "assignment.db")
         self._assignment: Assignment | None = None
@@ -300,7 +301,7 @@ class Worker:
         )
         self._session = manager_session.ManagerSession(
             manager_session.SessionContext(
-                connect=self._connect,
+                connect=connect or partial(self._connect_with_certificate, channels.for_session),
                 hello=self._hello,
                 assigned=self._handle_assignment,
                 files=self._handle_files,
@@ -686,7 +687,9 @@ class Worker:
             return ()
         return node_metrics.of_ingress(await ingress.figures())
 
-    def _connect_with_certificate(self, address: str) -> grpc.aio.Channel:
+    def _connect_with_certificate(
+        self, open_channel: Callable[[str, grpc.ChannelCredentials], grpc.aio.Channel], address: str
+    ) -> grpc.aio.Channel:
         managers = self._session.managers or self._member.managers
         manager = next((each for each in managers if each.api == address), None)
         if manager is not None:
@@ -697,7 +700,7 @@ class Worker:
                 is_local=own_addresses.is_local,
             )
             address = channels.any_of(found)
-        return channels.for_worker(address, self._identity.channel_credentials())
+        return open_channel(address, self._identity.channel_credentials())
 
     async def _close_drivers(self) -> None:
         await self._drivers.prober.close()

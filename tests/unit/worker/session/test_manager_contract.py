@@ -31,7 +31,7 @@ async def manager(request):
         pems = (own.ca_certificate, own.key, own.certificate)
         tls = grpc.ssl_channel_credentials(*(pem.encode() for pem in pems))
         address = f"{an_address()}:{PORTS[0]}"
-        async with channels.for_worker(address, tls) as channel:
+        async with channels.for_session(address, tls) as channel:
             yield Connection(address, channel)
 
 
