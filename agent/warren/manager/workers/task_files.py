@@ -37,6 +37,8 @@ from warren.store.locking import Keyring
 logger = logging.getLogger(__name__)
 
 NO_SECRETS: Mapping[str, bytes] = MappingProxyType({})
+BATCH_BYTES = 256 * 2**10
+"""The size up to which files share a message, because each message can cost a round trip."""
 _LOCKED = "locked"
 """The placeholder identity of a secret while the manager is locked."""
 
@@ -144,10 +146,7 @@ class SentFiles:
         """The names of the registry secrets, which are sent again whenever they change."""
 
     def updates(self, newest: Assignments) -> tuple[warren_pb2.ManagerMessage, ...]:
-        """Returns the messages that must be sent before the tasks of this state.
-
-        Each file gets its own message, so that none is too large.
-        """
+        """Returns the messages that must be sent before the tasks of this state."""
         state = newest.state
         tasks = newest.tasks.tasks_on.get(self._node_id, {})
         is_locked = self._decryptor.is_locked(state)
@@ -171,10 +170,17 @@ class SentFiles:
         new = [key for key, sent in needed.items() if self._sent.get(key) != sent]
         self._sent = needed
         self.pull_secrets = frozenset(key.name for key in needed if key in pulls)
-        return tuple(
-            self._message(state, key, for_pulls=needed[key].for_pulls)
-            for key in sorted(new, key=lambda key: (key.kind.value, key.name, key.number))
-        )
+        messages: list[warren_pb2.ManagerMessage] = []
+        size = BATCH_BYTES
+        for key in sorted(new, key=lambda key: (key.kind.value, key.name, key.number)):
+            message = self._message(state, key, for_pulls=needed[key].for_pulls)
+            size += message.ByteSize()
+            if size <= BATCH_BYTES:
+                messages[-1].MergeFrom(message)
+            else:
+                messages.append(message)
+                size = message.ByteSize()
+        return tuple(messages)
 
     def _message(
         self, state: ClusterState, key: FileKey, *, for_pulls: bool

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from warren.core.assignments import assignment
-from warren.manager.workers.task_files import SecretDecryptor, SentFiles
+from warren.manager.workers.task_files import BATCH_BYTES, SecretDecryptor, SentFiles
 from warren.model.edges import EdgeTable
 from warren.model.secrets import FileKey, FileKind, TaskFile
 from warren.store.locking import Keyring
@@ -33,3 +33,17 @@ async def test_an_edge_node_receives_route_secrets_and_their_updates() -> None:
         assert sent_files(edge.updates(with_version(1))) == []
         assert sent_files(edge.updates(with_version(2))) == [a_file(2, b"second")]
         assert sent_files(other.updates(with_version(2))) == []
+
+
+async def test_files_share_messages_up_to_a_size() -> None:
+    sizes = {"a": BATCH_BYTES + 1, "b": 3000, "c": 3000, "d": BATCH_BYTES - 4000, "e": 3000}
+    async with a_kit(a_cluster_state(nodes=[a_node("edge", edge=True)])) as kit:
+        for name, size in sizes.items():
+            await put(kit, b"x" * size, name=name)
+        now = assignment.build(kit.state)
+        edges = replace(now.edges, table=EdgeTable(secrets=dict.fromkeys(sizes, 1)))
+
+        messages = SentFiles(SecretDecryptor(Keyring()), "edge").updates(replace(now, edges=edges))
+
+    assert ["".join(f.key.name for f in m.files.files) for m in messages] == ["a", "bc", "de"]
+    assert {file.key.name: len(file.data) for file in sent_files(messages)} == sizes
