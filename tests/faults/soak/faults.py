@@ -77,6 +77,7 @@ class Faults:
                 self._partition(host, fault, SHORT)
             case Kind.WORKER_KILLED:
                 self._kill(host, WORKER)
+                self._wait_worker(host)
             case Kind.WORKER_FROZEN:
                 with self._hosts.suspended(host, WORKER):
                     _hold(fault, SHORT)
@@ -126,6 +127,15 @@ class Faults:
                 f"another manager than {frozen} leads",
                 PATIENCE.total_seconds(),
             )
+
+    def _wait_worker(self, host: str) -> None:
+        """Waits for a restart, during which the node is still ready. The VM needs over a minute."""
+
+        def responds() -> bool:
+            usages = self._client.measure_usage()
+            return any(each.node == host and not each.trouble for each in usages)
+
+        wait_until(lambda: patiently(responds), f"{host} responds", PATIENCE.total_seconds())
 
     def _kill(self, host: str, unit: str) -> None:
         self._hosts.run(host, f"{find_pid(unit)}; kill -KILL $pid")
