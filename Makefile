@@ -5,8 +5,7 @@ SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
-# Debian's interpreter is preferred, because apt installs the venv module for it.
-PYTHON ?= $(firstword $(wildcard /usr/bin/python3) python3)
+PYTHON ?= "$$(tools/find-python)"
 VENV := .venv
 BIN := $(CURDIR)/$(VENV)/bin
 export PATH := $(BIN):$(PATH)
@@ -41,9 +40,12 @@ history:
 	@[[ $$(git rev-parse --is-shallow-repository 2> /dev/null) != true ]] || git fetch --quiet --unshallow || \
 	  echo "history: cannot fetch the earlier releases; run git fetch --unshallow" >&2
 
-$(VENV)/.ready: requirements/dev.txt agent/pinned.txt agent/pyproject.toml
+$(VENV)/.created: .python-version
+	@$(PYTHON) -m venv --clear $(VENV)
+	@touch $@
+
+$(VENV)/.ready: $(VENV)/.created requirements/dev.txt agent/pinned.txt agent/pyproject.toml
 	@echo "setup: virtual environment in $(VENV)"
-	@$(PYTHON) -m venv $(VENV)
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check setuptools wheel
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-compile \
 	  -r requirements/dev.txt
@@ -95,7 +97,7 @@ test-without-hosts: setup history
 
 # List the suites with their recorded results, and fail unless all have a current pass.
 test-status:
-	@$(PYTHON) -m tools.suites status $(SUITES)
+	@python3 -m tools.suites status $(SUITES)
 
 # Run the nondeterministic suites TIMES=5 times, and stop after the first run that fails.
 test-repeat: setup history
@@ -246,13 +248,11 @@ test-release: setup $(VENV)/release/.ready
 	@tools/apt-install tests/packaging/apt-packages.txt
 	@PATH=$(BIN)/../release/bin:$$PATH $(BIN)/pytest -q -p no:cacheprovider tests/packaging
 
-# Run the modules' tests with ansible-core CORE=2.19.14, or CORE=newest PYTHON=python3.13.
+# Run the modules' tests with ansible-core CORE=newest, or CORE=2.19.14 PYTHON=/usr/bin/python3.
 test-core: setup
-	@[[ "$(CORE)" != newest ]] || $(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 13))' || \
-	  { echo "test-core: the newest ansible-core needs Python 3.13: add PYTHON=python3.13" >&2; exit 2; }
 	@$(PYTHON) -m venv --clear $(VENV)/core
-	@sed 's/^ansible-core==.*/ansible-core$(if $(filter-out newest,$(CORE)),==$(CORE))/' requirements/dev.txt > $(VENV)/core/packages.txt
-	@$(VENV)/core/bin/python -m pip install --quiet --no-compile -r $(VENV)/core/packages.txt setuptools wheel
+	@$(VENV)/core/bin/python -m pip install --quiet --no-compile -r requirements/dev.in setuptools wheel \
+	  ansible-core$(if $(filter-out newest,$(CORE)),==$(CORE))
 	@$(VENV)/core/bin/python -m pip install --quiet --no-deps --no-build-isolation --require-hashes -r agent/pinned.txt
 	@$(VENV)/core/bin/python -m pip install --quiet --no-deps --no-build-isolation -e agent
 	@$(VENV)/core/bin/python -m pip freeze | grep ^ansible-core

@@ -17,7 +17,7 @@ from ansible_collections.warren.core.plugins.module_utils.bundle import bundle_f
 from ansible_collections.warren.core.plugins.module_utils.bundle.bundle_debs import run
 
 ROOT = Path(__file__).resolve().parent.parent
-PYTHON = "3.13"
+PYTHON = "3.15"
 PLATFORMS = {
     "macos": {"arm": ["macosx_14_0_arm64"], "intel": ["macosx_14_0_x86_64"]},
     "linux": {

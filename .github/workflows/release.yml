@@ -16,7 +16,7 @@ jobs:
     strategy:
       matrix:
         include:
-          - {debian: bookworm, core: 2.19.14}  # the oldest supported version
+          - {debian: bookworm, core: 2.19.14, python: /usr/bin/python3}  # the oldest supported versions
           - {debian: trixie, core: newest}
     runs-on: ubuntu-26.04
     container:
@@ -27,7 +27,8 @@ jobs:
         run: apt-get update -q && apt-get install -yq --no-install-recommends ca-certificates git make
       - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make test-core CORE=${{ matrix.core }}
+      - run: make setup
+      - run: make test-core CORE=${{ matrix.core }} ${{ matrix.python && format('PYTHON={0}', matrix.python) }}
       - run: make test-release
         if: matrix.core == 'newest'
 

@@ -38,7 +38,7 @@ jobs:
       - uses: actions/checkout@v7
         with: {persist-credentials: false}
       - uses: actions/setup-python@v7
-        with: {python-version: "3.13"}
+        with: {python-version-file: .python-version}
       # The CLI's tests call a manager in the same process.
       - run: >-
           pip install --constraint requirements/dev.txt --editable './agent[daemon]'

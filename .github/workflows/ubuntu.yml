@@ -25,7 +25,7 @@ jobs:
         with: {persist-credentials: false}
       # This is the control node's Python. Modules still run on the system's.
       - uses: actions/setup-python@v7
-        with: {python-version: "3.12"}
+        with: {python-version: "3.15"}
       - name: Install Warren, serve a route and remove Warren
         run: tests/hosts/runner/check.sh docker.io/library/busybox:1.37
       - name: Show the logs

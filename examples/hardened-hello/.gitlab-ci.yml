@@ -31,7 +31,7 @@ build:
 
 .warren:
   stage: release
-  image: python:3.13
+  image: python:3.15
   id_tokens:
     WARREN_ID_TOKEN: {aud: warren-production}
   before_script:

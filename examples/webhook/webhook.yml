@@ -5,7 +5,7 @@ configs:
   change-ticket: {src: webhook.py}
 services:
   change-ticket:
-    image: docker.io/library/python:3.13-alpine
+    image: docker.io/library/python:3.15-alpine
     command: [python3, /webhook.py]
     init: true
     user: "65534"

@@ -5,7 +5,6 @@ are fixed, so they need a private network namespace.
 """
 
 import os
-import platform
 import select
 import shutil
 import signal
@@ -19,6 +18,7 @@ from pathlib import Path
 
 from tests.bench import edge_node, figures
 from tests.bench.processes import Process
+from tests.harness.commands import run
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCES = ROOT / "examples" / "edge-runtimes"
@@ -78,23 +78,15 @@ PROXIES = (
 def build() -> None:
     """Installs missing packages and compiles the proxies incrementally."""
     _install((SOURCES / "apt-packages.txt").read_text())
-    compilers = {"go": "golang-go", "cargo": _cargo()}
-    missing = [package for program, package in compilers.items() if not shutil.which(program)]
-    if missing:
-        _install("\n".join(missing))
+    compilers = ("go", "go-nocgo>=1.27", "cargo", "rust>=1.100")
+    path = {"PATH": run("tools/require-program", *compilers).stdout.strip()}
     BUILT.mkdir(parents=True, exist_ok=True)
     go = ["go", "build", "-o", str(BUILT / "go"), "."]
-    _compile(go, SOURCES / "go", {"CGO_ENABLED": "0"})
+    _compile(go, SOURCES / "go", path | {"CGO_ENABLED": "0"})
     target = BUILT / "target"
     cargo = ["cargo", "build", "--release", "--locked", "--quiet", "--target-dir", str(target)]
-    _compile(cargo, SOURCES / "rust", {})
+    _compile(cargo, SOURCES / "rust", path)
     shutil.copy(target / "release" / "edge-runtime", BUILT / "rust")
-
-
-def _cargo() -> str:
-    """Returns the cargo package. Debian 12's default is too old for hyper, but cargo-web is not."""
-    release = platform.freedesktop_os_release().get("VERSION_CODENAME")
-    return "cargo-web" if release == "bookworm" else "cargo"
 
 
 def _install(packages: str) -> None:

@@ -26,7 +26,7 @@ from tests.harness import debs
 from tests.harness.fleet import base, commands, locks
 from tests.harness.waiting import wait_listening
 
-OIDC_PROVIDER = "oidc-provider@9.16.1"
+OIDC_PROVIDER = "oidc-provider@9.17.0"
 PASSWORD = "a long password"
 GROUPS = {"anna": ["platform"], "vera": ["shop"], "nina": []}
 

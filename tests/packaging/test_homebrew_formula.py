@@ -51,15 +51,6 @@ def metadata(wheel: Path) -> Message:
         return message_from_bytes(archive.read(f"{name}.dist-info/METADATA"))
 
 
-def find_python() -> str:
-    """Returns the formula's Python. PATH may have only pyenv's shim of an inactive one."""
-    path = f"PATH=/usr/bin:{Path(shutil.which('micromamba') or '/usr/bin/micromamba').parent}"
-    found = commands.run(
-        "env", path, "tools/require-program", f"python{PYTHON}", f"python={PYTHON}"
-    )
-    return str(shutil.which(f"python{PYTHON}", path=found.stdout.strip()))
-
-
 def test_the_formula_names_the_wheel_of_the_release(release: Path) -> None:
     (wheel,) = release.glob("warren_ansible-*.whl")
     files = f"https://github.com/cuemby/warren-ansible/releases/download/v{version_of(ROOT)}"
@@ -97,7 +88,8 @@ def test_the_formula_installs_warren_and_passes_its_own_test(release: Path, tmp_
     cpu = {"x86_64": "intel", "aarch64": "arm"}[platform.machine()]
     download(release, "linux", cpu, tmp_path / "downloads")
     # Homebrew's Python has pip, and Debian's has it only in a virtual environment.
-    command_output(find_python(), "-m", "venv", tmp_path / "python")
+    python = commands.run("tools/find-python", PYTHON).stdout.strip()
+    command_output(python, "-m", "venv", tmp_path / "python")
     path = f"PATH={tmp_path}/python/bin:/usr/bin"
     alone = ("env", "-i", f"HOME={tmp_path}", path, "LC_ALL=C.UTF-8")
 

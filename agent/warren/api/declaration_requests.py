@@ -11,7 +11,8 @@ def request_of(
     declaration: Declaration, ownership: Ownership, *, dry_run: bool = False, foresee: bool = False
 ) -> warren_pb2.ApplyDeclarationRequest:
     """Builds the API request for a declaration."""
-    options = asdict(ownership) | {"spare": map(convert.to_message, ownership.spare)}
+    options = asdict(ownership)
+    options["spare"] = map(convert.to_message, ownership.spare)
     request = warren_pb2.ApplyDeclarationRequest(**options, dry_run=dry_run)
     for section in LISTS:
         for declared in getattr(declaration, section):

@@ -13,7 +13,7 @@ import grpc
 
 from warren.model.errors import FailedPrecondition
 
-MINIMUM_VERSIONS: Mapping[str, str] = {"grpcio": "1.85.1", "protobuf": "7.35.1"}
+MINIMUM_VERSIONS: Mapping[str, str] = {"grpcio": "1.86.1", "protobuf": "7.35.1"}
 """The minimum versions in the generated code. agent/pyproject.toml requires the same."""
 
 

@@ -5,7 +5,7 @@ import warnings
 
 from warren.api import warren_pb2 as warren_dot_api_dot_warren__pb2
 
-GRPC_GENERATED_VERSION = '1.85.1'
+GRPC_GENERATED_VERSION = '1.86.1'
 GRPC_VERSION = grpc.__version__
 _version_not_supported = False
 

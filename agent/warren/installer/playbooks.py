@@ -28,7 +28,9 @@ _PROGRESS = "bundle: "
 _SYSTEM_CONFIG = "/etc/ansible/ansible.cfg"
 _COLLECTION = "ansible_collections/warren/core"
 _PYTHON_PATH = Path(warren.__file__).resolve().parent.parent
-INSTALL = "pipx install --include-deps git+https://github.com/cuemby/warren-ansible.git"
+INSTALL = (
+    "pipx install --python python3 --include-deps git+https://github.com/cuemby/warren-ansible.git"
+)
 _NO_HOSTS = re.compile("Could not match supplied host pattern|provided hosts list is empty")
 _FORK_SAFETY = {"OBJC_DISABLE_INITIALIZE_FORK_SAFETY": "YES"}
 """macOS would otherwise kill a forked worker of Ansible that first uses certain libraries."""

@@ -166,7 +166,8 @@ def _number_problem(value: float) -> str:
 def _differences(before: Any, after: Any, path: str) -> Iterator[tuple[str, str, str]]:
     sides = [side for side in (before, after) if side is not _ABSENT]
     if any(sides) and all(isinstance(side, dict) for side in sides):
-        old, new = (side if side is not _ABSENT else {} for side in (before, after))
+        old = {} if before is _ABSENT else before
+        new = {} if after is _ABSENT else after
         for key in sorted({*old, *new}):
             yield from _differences(old.get(key, _ABSENT), new.get(key, _ABSENT), join(path, key))
         return

@@ -75,6 +75,7 @@ def _check_spaces(text: str, file: str) -> None:
             if not isinstance(token, yaml.ScalarToken) or not token.plain:
                 continue
             mark = token.start_mark
+            assert mark is not None, "the scanner marks every token"
             found = _AT_LINE_START.match(text, mark.index - mark.column)
             if found is not None and found.end() > mark.index:
                 raise InvalidInput(_NO_BREAK_MESSAGE, path=f"{file}:{mark.line + 1}")

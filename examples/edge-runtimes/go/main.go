@@ -24,11 +24,11 @@ func main() {
 	hosts := read(os.Args[2])
 	tasks := os.Args[3:]
 	var turn atomic.Uint64
-	// This uses Director because Debian 12's Go 1.19 does not have Rewrite.
 	proxy := &httputil.ReverseProxy{
-		Director: func(request *http.Request) {
-			request.URL.Scheme = "http"
-			request.URL.Host = tasks[turn.Add(1)%uint64(len(tasks))]
+		Rewrite: func(request *httputil.ProxyRequest) {
+			request.Out.URL.Scheme = "http"
+			request.Out.URL.Host = tasks[turn.Add(1)%uint64(len(tasks))]
+			request.SetXForwarded()
 		},
 		// The default keeps only two idle connections per task and reopens all others.
 		Transport: &http.Transport{MaxIdleConnsPerHost: 100, DisableCompression: true},

@@ -16,12 +16,14 @@ import yaml
 from tests.contract.support import self_signed
 from tests.harness import documented
 from tests.harness.cluster import FOR_EMULATED_CPUS, Cluster
+from tests.harness.commands import run
 from tests.harness.fleet import fleets
 from tests.harness.fleet.fleets import Fleet
 from tests.harness.waiting import EMULATED_SECONDS
 from tools import release
 
 REPOSITORY = "https://github.com/cuemby/warren-ansible.git"
+PYTHON = "3.15"
 ALIASES = {"server.example.com": "m1", "second.example.com": "m2"}
 TRUST = {r"\(yes/no/\[fingerprint\]\)\? ": "yes\n"}
 ACME, MANAGEMENT, DNS, DNS_API = 5400, 5401, 5402, 5403
@@ -136,6 +138,7 @@ def _set_up(home: Path, fleet: Fleet) -> None:
         (home / name).write_text(text)
         (home / name).chmod(0o755 if name.startswith("bin/") else 0o644)
     shutil.copy(shutil.which("busybox"), home / "shop")
+    (home / "bin/python3").symlink_to(run("tools/find-python", PYTHON).stdout.strip())
 
 
 @contextmanager

@@ -82,7 +82,8 @@ async def _result(
 
 def _snapshot(values: dict[str, Any]) -> Snapshot:
     values |= {"created_at": datetime.fromisoformat(values["created_at"])}
-    return Snapshot(**values | {"tags": tuple(values["tags"])})
+    values |= {"tags": tuple(values["tags"])}
+    return Snapshot(**values)
 
 
 def _main() -> None:

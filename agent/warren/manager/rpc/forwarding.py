@@ -47,7 +47,7 @@ class Forwarder:
                 data, timeout=timeout or _DEFAULT_TIMEOUT, metadata=_metadata(caller)
             )
             try:
-                return await self._await_response(link, call)
+                return bytes(await self._await_response(link, call))
             finally:
                 call.cancel()
 

@@ -53,7 +53,8 @@ def _add_python(root: Path) -> None:
     binaries = (PYTHON, *(each for each in modules if each.suffix == ".so"))
     for library in set(re.findall(r"(/\S+) \(0x", _output("ldd", *map(str, binaries)))):
         _copy(Path(library), root, Path(library))
-    _copy(PYTHON, root, Path("/usr/bin/python3"))
+    _copy(PYTHON, root, PYTHON)
+    (root / "bin/python3").symlink_to(PYTHON)
     (root / STANDARD_LIBRARY.relative_to("/") / "lib-dynload").mkdir(exist_ok=True)
 
 
