@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 from warren.bootstrap import volume_spool, volume_transfers
 from warren.bootstrap.volume_spool import Spool
+from warren.drivers.host import descriptors
 from warren.model.errors import FailedPrecondition, InvalidInput, NotFound
 from warren.model.services import Secret
 from warren.store import archives, volume_backup
@@ -335,7 +336,7 @@ def holder(spool: Spool) -> int:
 
 def wait_ended(process: int) -> None:
     """Waits for the exit of a process that is not a child of the test."""
-    descriptor = os.pidfd_open(process)
+    descriptor = descriptors.open_process(process)
     try:
         assert select.select([descriptor], [], [], 60)[0], "the process did not exit"
     finally:

@@ -8,6 +8,7 @@ import signal
 from pathlib import Path
 
 import pytest
+from warren.drivers.host import descriptors
 from warren.installer import playbooks
 from warren.model.errors import FailedPrecondition
 
@@ -45,7 +46,7 @@ def test_ctrl_c_stops_ansible_and_what_it_has_started(tmp_path: Path) -> None:
 
     def interrupt_once(_run: playbooks.Run) -> None:
         if started.exists() and not processes:
-            processes.append(os.pidfd_open(int(started.read_text())))
+            processes.append(descriptors.open_process(int(started.read_text())))
             signal.raise_signal(signal.SIGINT)
 
     with pytest.raises(KeyboardInterrupt):

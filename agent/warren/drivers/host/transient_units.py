@@ -21,7 +21,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from pathlib import Path
 
-from warren.drivers.host import commands, fallbacks
+from warren.drivers.host import commands, descriptors, fallbacks
 from warren.drivers.host.host_errors import as_driver_error
 from warren.model.errors import DriverError, DriverTimeout
 from warren.model.units import format_bytes, format_duration
@@ -127,7 +127,7 @@ async def run(program: Program, stdin: bytes = b"", *, systemd: bool | None = No
             output = stack.enter_context(closing(_Pipe(_OUTPUT_MAX, ended)))
             errors = stack.enter_context(closing(_Pipe(_ERRORS_MAX, ended)))
             # The input may be secret, so it stays in memory.
-            source = stack.enter_context(os.fdopen(os.memfd_create("input"), "wb", buffering=0))
+            source = stack.enter_context(os.fdopen(descriptors.open_memory("input"), "wb", 0))
             os.pwrite(source.fileno(), stdin, 0)
         streams = (source.fileno(), output.writer, errors.writer)
         async with started(program, streams, systemd=systemd) as process:

@@ -9,6 +9,7 @@ import os
 import re
 import shlex
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -17,6 +18,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from warren.drivers.host import descriptors
 from warren.model.backup_targets import BackupTarget
 from warren.model.backups import Snapshot
 from warren.model.errors import DriverError, FailedPrecondition, NotFound
@@ -231,11 +233,11 @@ class Repository:
 def _in_memory(stack: ExitStack, text: str) -> str:
     """Returns the path of a private file with the text, which leaves nothing behind on Linux."""
     data = f"{text.strip()}\n".replace("\r\n", "\n").encode()
-    if not hasattr(os, "memfd_create"):
+    if sys.platform != "linux":
         file = stack.enter_context(tempfile.NamedTemporaryFile(buffering=0))  # noqa: SIM115
         file.write(data)
         return file.name
-    descriptor = os.memfd_create("credential")
+    descriptor = descriptors.open_memory("credential")
     stack.callback(os.close, descriptor)
     os.fchmod(descriptor, 0o600)
     os.write(descriptor, data)

@@ -8,15 +8,17 @@ from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 
+from warren.drivers.host import descriptors
+
 
 async def signal_and_wait(pid: int, signal: int, timeout: timedelta) -> bool:
     """Signals the process, and returns True if it exits within the timeout."""
     try:
-        descriptor = os.pidfd_open(pid)
+        descriptor = descriptors.open_process(pid)
     except ProcessLookupError:
         return True
     try:
-        signals.pidfd_send_signal(descriptor, signal)
+        descriptors.signal_process(descriptor, signal)
         return await _wait_readable(descriptor, timeout)
     except ProcessLookupError:
         return True

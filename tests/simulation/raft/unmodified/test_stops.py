@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 from pysyncobj import SERIALIZER_STATE
 from pysyncobj.serializer import Serializer
+from warren.drivers.host import descriptors
 
 from tests.simulation.raft import schedules
 from tests.simulation.raft.clusters import WarrenCluster
@@ -86,7 +87,7 @@ def test_l7_shows_in_unmodified_pysyncobj(tmp_path: Path) -> None:
     with lock:
         serializer.serialize(Locked(), 1)
     child = serializer._Serializer__pid
-    end = os.pidfd_open(child)
+    end = descriptors.open_process(child)
     try:
         has_ended, _, _ = select.select([end], [], [], 1.0)
 
