@@ -40,6 +40,7 @@ build_ignore:
   - .mypy_cache
   - .pre-commit-config.yaml
   - .pytest_cache
+  - .python-version
   - .ruff_cache
   - .venv
   - .yamllint

@@ -1,4 +1,4 @@
-"""Lets work finish after its only caller has been canceled."""
+"""Lets work finish after its caller has been canceled."""
 
 import asyncio
 import logging
@@ -18,7 +18,9 @@ async def shielded(work: Awaitable[_Result]) -> _Result:
     """
     task = asyncio.ensure_future(work)
     try:
-        return await asyncio.shield(task)
+        if not task.done():
+            await asyncio.wait([task])
+        return task.result()
     except asyncio.CancelledError:
         task.add_done_callback(_log_outcome)
         raise

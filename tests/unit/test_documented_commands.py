@@ -153,7 +153,7 @@ def test_documented_make_targets_exist() -> None:
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
-        ("release", ["test-core", "test-release", "release"]),
+        ("release", ["setup", "test-core", "test-release", "release"]),
         ("bundles", ["release-bundles"]),
         ("test", ["test-without-hosts"]),
     ],

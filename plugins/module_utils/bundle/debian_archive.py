@@ -243,6 +243,8 @@ def get(url: str) -> bytes:
                 return bytes(response.read())
         except (OSError, ValueError, http.client.HTTPException) as error:
             reason = str(getattr(error, "reason", error))
+            if isinstance(error, HTTPError):
+                error.close()
             if isinstance(error, ValueError) or (isinstance(error, HTTPError) and error.code < 500):
                 break
             time.sleep(attempt if attempt < ATTEMPTS else 0)

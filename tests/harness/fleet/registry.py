@@ -111,6 +111,7 @@ def _answers(fleet: Fleet) -> bool:
         with opener.open(url, timeout=2):
             return True
     except urllib.error.HTTPError as error:
+        error.close()
         return error.code == 401
     except OSError:
         return False

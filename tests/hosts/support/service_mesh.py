@@ -35,7 +35,8 @@ def image(registry: str = REGISTRY) -> str:
     try:
         with urllib.request.urlopen(f"http://{registry}/v2/meshapp/tags/list", timeout=30) as reply:
             tags = json.load(reply)["tags"] or ()
-    except urllib.error.HTTPError:
+    except urllib.error.HTTPError as error:
+        error.close()
         tags = ()
     if tag not in tags:
         run(sys.executable, str(APPLICATION / "build.py"), f"{registry}/meshapp:{tag}")

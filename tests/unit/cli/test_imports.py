@@ -46,21 +46,22 @@ def test_listing_services_imports_no_other_command(endpoint, monkeypatch, before
 
 
 FORK_SUPPORT = """
-import os, sys
+import os
 from warren.cli.main import main
 
-def report(event, arguments):
-    if event == "import" and arguments[0] == "grpc":
-        print(os.environ.get("GRPC_ENABLE_FORK_SUPPORT"))
-
-sys.addaudithook(report)
 main()
+import grpc
+with grpc.insecure_channel("unix:unused"):
+    if not (child := os.fork()):
+        os._exit(len(os.listdir("/proc/self/task")))
+    print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 print(os.environ.get("GRPC_ENABLE_FORK_SUPPORT"))
 """
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="it counts the threads in /proc")
 @pytest.mark.parametrize("words", ["init", "upgrade", "backup .", "restore empty"])
-def test_commands_that_start_ansible_import_grpc_without_fork_handlers(words, tmp_path) -> None:
+def test_commands_that_start_ansible_fork_without_the_threads_of_grpc(words, tmp_path) -> None:
     (tmp_path / "empty").touch()
     command = [sys.executable, "-c", FORK_SUPPORT, *words.split(), "-e", "not a variable"]
     environment = {**os.environ, "WARREN_CONFIG_DIR": str(tmp_path)}
@@ -69,4 +70,4 @@ def test_commands_that_start_ansible_import_grpc_without_fork_handlers(words, tm
         command, capture_output=True, text=True, check=True, cwd=tmp_path, env=environment
     )
 
-    assert done.stdout.split() == ["0", "None"], done.stderr
+    assert done.stdout.split() == ["1", "None"], done.stderr

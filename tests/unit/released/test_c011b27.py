@@ -24,9 +24,10 @@ from warren.store.raft.disks import RealDisk
 from warren.store.raft.entries import EntryKind
 from warren.store.raft.journal import JournalIdentity
 from warren.testing.builders import NOON
-from warren.worker.session.assignment_store import AssignmentStore
 from warren.worker.tasks.image_usage import ImageUsageStore
 from warren.worker.tasks.local_store import ProgressFile
+
+from tests.unit.worker.worker_kit import stored_assignment
 
 STORED = Path(__file__).parents[2] / "released" / "c011b27"
 PASSPHRASE = Secret("keep-keep-keep")
@@ -84,7 +85,7 @@ def test_a_worker_goes_on_with_its_assignment(config: Config) -> None:
     tasks = (t for t in backed_up().tasks.values() if t.node_id == membership.node_id)
     wanted = {t.id: t.template for t in tasks if not t.status.state.terminal}
 
-    assignment = AssignmentStore(config.state_dir / "worker/assignment.db").load()
+    assignment = stored_assignment(config.state_dir / "worker/assignment.db")
 
     assert assignment is not None
     assert sorted(assignment.services) == ["hello", "keep-db", "keep-global", "keep-web"]
@@ -93,14 +94,14 @@ def test_a_worker_goes_on_with_its_assignment(config: Config) -> None:
 
 def test_a_worker_remembers_images_beside_its_assignment(config: Config) -> None:
     path = config.state_dir / "worker/assignment.db"
-    before = AssignmentStore(path).load()
+    before = stored_assignment(path)
 
     ImageUsageStore(path).record([HostImage(id="sha256:a")], NOON)
 
     (known,) = ImageUsageStore(path).record([HostImage(id="sha256:a")], NOON + timedelta(days=1))
     assert known.last_used == NOON
     assert before is not None
-    assert AssignmentStore(path).load() == before
+    assert stored_assignment(path) == before
 
 
 def test_a_worker_knows_how_its_tasks_were(config: Config) -> None:

@@ -24,10 +24,10 @@ from warren.store.raft import inspection
 from warren.store.raft.disks import RealDisk
 from warren.store.raft.entries import EntryKind
 from warren.store.raft.journal import JournalIdentity
-from warren.worker.session.assignment_store import AssignmentStore
 from warren.worker.tasks.local_store import ProgressFile
 
 from tests.unit.released.test_4087e76 import PASSPHRASE, Replica, restricted
+from tests.unit.worker.worker_kit import stored_assignment
 
 STORED = Path(__file__).parents[2] / "released" / "fde201a"
 
@@ -135,7 +135,7 @@ def test_a_worker_resumes_its_assignment(config, state):
         if task.node_id == node_id and not task.status.state.terminal
     }
 
-    assignment = AssignmentStore(config.state_dir / "worker/assignment.db").load()
+    assignment = stored_assignment(config.state_dir / "worker/assignment.db")
 
     assert running
     assert {task.id: task.template for task in assignment.tasks if task.id in running} == running

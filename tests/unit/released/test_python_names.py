@@ -1,6 +1,7 @@
 """Every public Python name of a release can still be imported and called as before."""
 
 import contextlib
+import enum
 import importlib
 import inspect
 from pathlib import Path
@@ -9,6 +10,8 @@ import pytest
 
 RELEASED = Path(__file__).parents[2] / "released"
 MISSING = object()
+ENUM_PARAMETERS = ("value", "names", "module", "qualname", "type", "start", "boundary")
+"""What Python 3.11, which recorded the interfaces, reports for every enum."""
 
 
 def resolve(name):
@@ -32,7 +35,7 @@ def test_every_released_name_can_be_imported(release):
 
 def interface(value):
     """Returns a callable's parameters, and a class's own public members with theirs."""
-    words = set()
+    words = {f"({name})" for name in ENUM_PARAMETERS if isinstance(value, enum.EnumType)}
     with contextlib.suppress(TypeError, ValueError):
         words |= {f"({name})" for name in inspect.signature(value).parameters if name != "self"}
     for base in value.__mro__ if inspect.isclass(value) else ():

@@ -3,7 +3,7 @@
 import asyncio
 import json
 from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing
 from dataclasses import asdict, replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -29,6 +29,7 @@ from warren.testing.fake_runtime import FakeRuntime
 from warren.testing.fake_task_files import FakeTaskFiles
 from warren.testing.fake_volumes import fake_mount_drivers
 from warren.worker.network import node_network, traffic
+from warren.worker.session.assignment_store import AssignmentStore
 from warren.worker.session.membership import NodeMembership
 from warren.worker.worker import Drivers, Worker
 
@@ -208,6 +209,11 @@ class FakeManager(warren_pb2_grpc.DispatcherServicer, warren_pb2_grpc.ManagersSe
     async def _note(self) -> None:
         async with self._changed:
             self._changed.notify_all()
+
+
+def stored_assignment(path: Path) -> Assignment | None:
+    with closing(AssignmentStore(path)) as store:
+        return store.load()
 
 
 def write_node_file(state_dir: Path, member: NodeMembership) -> None:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def disable_grpc_fork_handlers() -> None:
-    """Imports gRPC for the first time, so that ansible-runner can fork safely.
+    """Starts gRPC for the first time, so that ansible-runner can fork safely.
 
     The handlers start gRPC's threads in the child, and these can abort it when it closes its files.
     Ansible must not inherit the variable, because its forked workers use gRPC.
@@ -27,6 +27,7 @@ def disable_grpc_fork_handlers() -> None:
     given = {name: os.environ[name]} if name in os.environ else {}
     os.environ[name] = "0"
     import_module("warren.client")
+    import_module("grpc").insecure_channel("unix:unused").close()  # The core reads it only now.
     del os.environ[name]
     os.environ.update(given)
 

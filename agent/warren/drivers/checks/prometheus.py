@@ -65,7 +65,8 @@ def _query(
         with http_requests.send(request, authorizations, context, timeout_s) as response:
             data = json.loads(response.read(_RESPONSE_BYTES_MAX))
     except urllib.error.HTTPError as error:
-        return _failure(f"{url} returned HTTP {error.code}{_reason(error)}")
+        with error:
+            return _failure(f"{url} returned HTTP {error.code}{_reason(error)}")
     except http.client.HTTPException:
         return _failure(f"{url} returned an invalid HTTP response")
     except (OSError, ValueError) as error:

@@ -22,6 +22,7 @@ from warren.drivers.outbound.webhooks import HttpWebhookSender
 from warren.model.errors import Unauthenticated, Unavailable
 from warren.model.identity_providers import IdentityProvider, UsedToken, url_problem
 from warren.model.webhooks import WebhookTarget
+from warren.shielding import shielded
 
 ALGORITHMS = (*(f"{kind}{n}" for kind in ("RS", "PS", "ES") for n in (256, 384, 512)), "EdDSA")
 """Only asymmetric ones, because anybody could use a public key as the secret of an HMAC."""
@@ -131,7 +132,7 @@ class OidcClient:
             cache.refetched_at = now
         if cache.download is None or not is_downloading:
             cache.download = asyncio.create_task(self._download(provider))
-        found = await asyncio.shield(cache.download)
+        found = await shielded(cache.download)
         if isinstance(found, Unavailable):
             raise Unavailable(found.message)
         cache.discovery = found

@@ -27,6 +27,7 @@ import h11
 from warren import tls
 from warren.model.units import format_duration
 from warren.model.webhooks import RESPONSE_BYTES_MAX, WebhookResponse, WebhookTarget
+from warren.shielding import shielded
 
 _CHUNK = 16 * 2**10
 _EVENTS_MAX = 2000
@@ -162,7 +163,7 @@ class HttpWebhookSender:
         self._lookups = {name: each for name, each in self._lookups.items() if not each.done()}
         if host not in self._lookups:
             self._lookups[host] = _THREADS.submit(self._look_up, host)
-        found = await asyncio.shield(asyncio.wrap_future(self._lookups[host]))
+        found = await shielded(asyncio.wrap_future(self._lookups[host]))
         if isinstance(found, OSError):
             raise _ExchangeError(f"the name cannot be resolved ({found.strerror})")
         return found
@@ -181,7 +182,7 @@ class HttpWebhookSender:
             return _private_context(target.ca_certificates)
         if self._host_cas is None or time.monotonic() - self._host_cas[0] > _CA_REFRESH_SECONDS:
             self._host_cas = time.monotonic(), _THREADS.submit(tls.client_context, system_cas=True)
-        return await asyncio.shield(asyncio.wrap_future(self._host_cas[1]))
+        return await shielded(asyncio.wrap_future(self._host_cas[1]))
 
 
 def timed_out(timeout: timedelta, *, resolved: bool = True) -> str:

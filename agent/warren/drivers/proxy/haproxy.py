@@ -25,6 +25,7 @@ from warren.model.errors import DriverError, ProxyUnreachable
 from warren.model.proxies import HTTP2
 from warren.model.proxy_plans import DesiredProxy, ProxyLayout, ProxyPlan
 from warren.model.proxy_stats import ProxyStats
+from warren.shielding import shielded
 
 Arrange = Callable[[ProxyPlan, str, ProxyLayout], ProxyLayout]
 """The signature of `core.proxies.layout.arrange`."""
@@ -83,7 +84,7 @@ class HAProxySidecars:
 
     async def _proxy(self, task_id: str) -> "_Proxy":
         self._finds_sockets = self._finds_sockets or asyncio.create_task(_finds_sockets())
-        finds_sockets = await asyncio.shield(self._finds_sockets)
+        finds_sockets = await shielded(self._finds_sockets)
         if task_id not in self._proxies:
             directory = self._directory / task_id
             if not directory.is_dir():

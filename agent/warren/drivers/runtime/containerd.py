@@ -66,6 +66,7 @@ from warren.model.resources import Resources
 from warren.model.services import PullPolicy, RegistryAuth
 from warren.model.usages import Usage
 from warren.retrying import RetryBackoff
+from warren.shielding import shielded
 
 _READ_TIMEOUT = 10.0
 """The timeout for read-only calls, in seconds."""
@@ -334,7 +335,7 @@ class Containerd:
         self._unfinished.add(start)
         start.add_done_callback(self._unfinished.discard)
         try:
-            return await asyncio.shield(start)
+            return await shielded(start)
         except asyncio.CancelledError:
             await asyncio.wait([start])
             if start.exception() is None:  # A failed start has already cleaned up.

@@ -32,6 +32,7 @@ from warren.drivers.runtime.protocols import CommandRequest
 from warren.model.errors import DriverError, FailedPrecondition, Unsupported
 from warren.model.instances import Instance
 from warren.retrying import RetryBackoff
+from warren.shielding import shielded
 
 log = logging.getLogger(__name__)
 
@@ -148,7 +149,7 @@ class ContainerdCommand:
         Canceling the wait does not cancel the start, because an aborted call would leave a
         half-created process in the runtime.
         """
-        await asyncio.shield(self._start)
+        await shielded(self._start)
 
     async def read(self, *, stderr: bool = False) -> bytes:
         if stderr and self._order.terminal:
@@ -185,7 +186,7 @@ class ContainerdCommand:
 
     async def wait(self) -> int:
         assert self._exit is not None
-        return await asyncio.shield(self._exit)
+        return await shielded(self._exit)
 
     async def end(self, kill_now: asyncio.Event) -> None:
         """Terminates the command, and removes its pipes and its record in containerd."""

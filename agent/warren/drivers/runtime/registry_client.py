@@ -73,6 +73,7 @@ class RegistryClient:
                 with closing(_RegistrySession(host, image, auth)) as session:
                     return self._inspect(session, architecture)
             except urllib.error.HTTPError as error:
+                error.close()
                 problem = _http_error(image, error.code, anonymous=auth is None)
             except _FAILURES as error:
                 reason = getattr(error, "reason", None) or error
@@ -154,6 +155,7 @@ class _RegistrySession:
             try:
                 return self._send(url, method, self._authorizations)
             except urllib.error.HTTPError as error:
+                error.close()
                 if error.code != http.HTTPStatus.UNAUTHORIZED or not self._authorize(error):
                     raise
         return self._send(url, method, self._authorizations)

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from warren.model.errors import FailedPrecondition
+from warren.shielding import shielded
 
 RETRY_GRACE = 2.0
 """The seconds that an execution continues while no attempt waits for it. This must be short, or the
@@ -50,7 +51,7 @@ class CallResults:
             execution.cancellation.cancel()
         execution.waiters += 1
         try:
-            return await asyncio.shield(execution.task)
+            return await shielded(execution.task)
         finally:
             execution.waiters -= 1
             if execution.task.done():

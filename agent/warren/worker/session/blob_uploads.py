@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from warren.model.pushed_images import ImageBlob
+from warren.shielding import shielded
 from warren.worker.tasks.pushed_images import PushedImages
 
 
@@ -43,7 +44,7 @@ class RunningUpload:
 
     async def wait(self) -> int:
         """Returns 0 once the blob is verified, or raises the error that ended the upload."""
-        await asyncio.shield(self._job)
+        await shielded(self._job)
         return 0
 
     async def close(self) -> None:

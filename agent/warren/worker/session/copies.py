@@ -27,6 +27,7 @@ from warren.model.copies import NOT_EMPTY, CopyOrder, FileChange
 from warren.model.errors import FailedPrecondition, NotFound
 from warren.model.instances import Instance
 from warren.model.volumes import Volume
+from warren.shielding import shielded
 
 _KERNEL_DIRS = ("/proc", "/sys", "/dev")
 """The directories that are excluded from a copy of a container's entire file system."""
@@ -217,7 +218,7 @@ class RunningCopy:
 
     async def wait(self) -> int:
         """Returns the exit code, or raises the error that ended the copy."""
-        await asyncio.shield(self._done)
+        await shielded(self._done)
         return await self._finish()
 
     async def close(self) -> None:

@@ -76,7 +76,11 @@ class ImageUsageStore:
         self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         os.close(os.open(self._path, os.O_RDWR | os.O_CREAT, 0o600))
         database = sqlite3.connect(self._path)
-        database.execute(_CREATE)
+        try:
+            database.execute(_CREATE)
+        except BaseException:
+            database.close()
+            raise
         return database
 
 

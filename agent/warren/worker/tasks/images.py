@@ -22,6 +22,7 @@ from warren.model.images import HostImage
 from warren.model.pushed_images import ImageSource
 from warren.model.services import PullPolicy, RegistryAuth, TaskTemplate
 from warren.model.tasks import Task
+from warren.shielding import shielded
 from warren.worker.notify import Notifier
 from warren.worker.tasks.pushed_images import PushedImages
 from warren.worker.tasks.task_files import TaskFileStore
@@ -142,7 +143,7 @@ class ImagePuller:
             pull = self._pulls[key] = _Pull(asyncio.create_task(self._ensure_local(*key)))
         pull.waiting += 1
         try:
-            return await asyncio.shield(pull.job)
+            return await shielded(pull.job)
         finally:
             pull.waiting -= 1
             if not pull.waiting:

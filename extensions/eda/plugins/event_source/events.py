@@ -18,9 +18,10 @@ from unittest import mock
 
 try:
     # ansible-rulebook forks for each action, and gRPC's fork handlers can abort that child while a
-    # poll is in progress. gRPC reads the variable at import time. The actions must not inherit it.
+    # poll is in progress. gRPC reads the variable at import time, and again for its first channel.
+    # The actions must not inherit it.
     with mock.patch.dict(os.environ, GRPC_ENABLE_FORK_SUPPORT="0"):
-        importlib.import_module("grpc")
+        importlib.import_module("grpc").insecure_channel("unix:unused").close()
 
     from warren import files
     from warren.client import connect, renewal

@@ -9,11 +9,11 @@ from ansible.template import Templar, trust_as_template
 from ansible_collections.warren.core.plugins.module_utils.host import runtimes
 from warren.drivers.edge.master import HAProxyProcesses
 from warren.worker.network import edge_secrets
-from warren.worker.session.assignment_store import AssignmentStore
 
 from tests.contract import ROOT
 from tests.contract.support import edge_certificates, edge_network, namespaces
 from tests.contract.support.edge_network import FIRST, Edge, Process, a_route, a_service, ask
+from tests.unit.worker.worker_kit import stored_assignment
 
 TEMPLATE = ROOT / "roles/ingress/templates/haproxy.cfg.j2"
 
@@ -72,7 +72,7 @@ async def test_the_files_of_release_4087e76_are_still_served_without_managers(pr
     configuration = process.directory / "current/haproxy.cfg"
     text = configuration.read_text().replace("/run/warren-edge", str(process.run_dir))
     configuration.write_text(text.replace("fd-hard-limit 200000", "fd-hard-limit 15000"))
-    assignment = AssignmentStore(tmp_path / "warren/worker/assignment.db").load()
+    assignment = stored_assignment(tmp_path / "warren/worker/assignment.db")
     await process.restart()
     await HAProxyProcesses(process.run_dir).wait_ready()
     edge = Edge(process.driver())

@@ -55,6 +55,7 @@ class Sources(http.server.BaseHTTPRequestHandler):
                 self.end_headers()
                 shutil.copyfileobj(answer, self.wfile)
         except urllib.error.HTTPError as error:
+            error.close()
             self.send_error(error.code)
 
     def _serve(self, name: str) -> None:

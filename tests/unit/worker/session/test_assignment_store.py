@@ -15,7 +15,7 @@ from warren.model.services import Port
 from warren.state import maps
 from warren.worker.session.assignment_store import AssignmentStore
 
-from tests.unit.worker.worker_kit import a_task, an_assignment, stopped
+from tests.unit.worker.worker_kit import a_task, an_assignment, stopped, stored_assignment
 
 PEER = Peer(
     node_id="node-2",
@@ -42,13 +42,6 @@ def assigned(services: int = 3) -> Assignment:
     return reuse_unchanged(None, whole)
 
 
-def loaded(path: Path) -> Assignment | None:
-    store = AssignmentStore(path)
-    assignment = store.load()
-    store.close()
-    return assignment
-
-
 def saved(path: Path, *assignments: Assignment) -> None:
     store = AssignmentStore(path)
     for assignment in assignments:
@@ -64,7 +57,7 @@ def test_only_root_can_read_the_stored_assignment(tmp_path: Path) -> None:
     modes = {p.name: p.stat().st_mode & 0o777 for p in (tmp_path / "worker").iterdir()}
     store.close()
 
-    assert loaded(path) == assigned(maps.LARGE + 5)
+    assert stored_assignment(path) == assigned(maps.LARGE + 5)
     assert set(modes) == {"assignment.db", "assignment.db-wal", "assignment.db-shm"}
     assert set(modes.values()) == {0o600}
 
@@ -88,7 +81,7 @@ def test_routes_of_an_edge_node_are_stored_and_updated_incrementally(tmp_path: P
     after = EdgeTable(
         routes={"b": other, "c": routes["c"]}, secrets={"users": 2, "shop": 1}, thumbprint="t"
     )
-    assert loaded(path) == replace(before, index=2, edge=after)
+    assert stored_assignment(path) == replace(before, index=2, edge=after)
 
 
 def test_a_change_is_stored_incrementally(tmp_path: Path) -> None:
@@ -112,7 +105,7 @@ def test_a_change_is_stored_incrementally(tmp_path: Path) -> None:
 
     assert store._database.total_changes - rows == 8, "seven rows and the header"
     store.close()
-    assert loaded(tmp_path / "assignment.db") == after
+    assert stored_assignment(tmp_path / "assignment.db") == after
 
 
 def test_resuming_from_disk_does_not_rewrite_stored_rows(tmp_path: Path) -> None:
@@ -126,11 +119,11 @@ def test_resuming_from_disk_does_not_rewrite_stored_rows(tmp_path: Path) -> None
     assert store._database is not None
     assert store._database.total_changes == 1, "the header, for its index"
     store.close()
-    assert loaded(path) == replace(assigned(1000), index=9)
+    assert stored_assignment(path) == replace(assigned(1000), index=9)
 
 
 def test_without_a_file_there_is_no_assignment(tmp_path: Path) -> None:
-    assert loaded(tmp_path / "assignment.db") is None
+    assert stored_assignment(tmp_path / "assignment.db") is None
     assert list(tmp_path.iterdir()) == []
 
 
@@ -143,7 +136,7 @@ def test_an_uncommitted_save_is_rolled_back(tmp_path: Path) -> None:
     killed.execute("DELETE FROM pieces")
     killed.close()
 
-    assert loaded(path) == assigned()
+    assert stored_assignment(path) == assigned()
 
 
 def scribble(path: Path) -> None:
@@ -185,7 +178,7 @@ def test_a_corrupt_file_is_logged_and_recreated(
     store.close()
 
     assert kept is None
-    assert loaded(path) == assigned()
+    assert stored_assignment(path) == assigned()
     (warning,) = caplog.messages
     assert "assignment.db is corrupt and was discarded" in warning
     assert (
@@ -208,7 +201,7 @@ def test_a_failed_save_is_logged_once_and_retried(
 
     assert [message for message in caplog.messages if "cannot save" in message] == caplog.messages
     assert len(caplog.messages) == 1
-    assert loaded(blocked / "assignment.db") == replace(assigned(), index=3)
+    assert stored_assignment(blocked / "assignment.db") == replace(assigned(), index=3)
 
 
 def test_a_file_that_cannot_be_opened_now_is_not_deleted(tmp_path: Path) -> None:
@@ -219,9 +212,9 @@ def test_a_file_that_cannot_be_opened_now_is_not_deleted(tmp_path: Path) -> None
     # As on a full disk, SQLite cannot create the index of its write-ahead log.
     resource.setrlimit(resource.RLIMIT_FSIZE, (0, hard))
     try:
-        meanwhile = loaded(path)
+        meanwhile = stored_assignment(path)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
 
     assert meanwhile is None
-    assert loaded(path) == assigned()
+    assert stored_assignment(path) == assigned()

@@ -11,7 +11,7 @@ from warren.worker.session.assignment_store import AssignmentStore
 from warren.worker.tasks import image_usage
 from warren.worker.tasks.image_usage import ImageUsageStore
 
-from tests.unit.worker.worker_kit import a_task, an_assignment
+from tests.unit.worker.worker_kit import a_task, an_assignment, stored_assignment
 
 A, B = HostImage(id="a"), HostImage(id="b")
 A_USED = HostImage(id="a", used_by=("web-1",))
@@ -78,7 +78,7 @@ def test_the_assignment_is_preserved_whichever_store_opens_the_file_first(tmp_pa
     ImageUsageStore(path).record([A, B], at(1))
     store.close()
 
-    assert AssignmentStore(path).load() == assignment
+    assert stored_assignment(path) == assignment
     assert times(path, A, B, now=9) == {"a": (0, 0), "b": (1, 1)}
 
 
