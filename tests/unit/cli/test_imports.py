@@ -29,7 +29,8 @@ def test_the_list_of_commands_needs_no_command_and_no_record(words: tuple[str, .
     modules = imported(*words)
 
     assert below("warren.cli.commands", modules) <= {"completion"}
-    assert modules & {"dataclasses", "grpc", "google.protobuf", "yaml", "warren.client"} == set()
+    assert below("warren.model", modules) <= {"errors", "exposure", "image_names", "units"}
+    assert modules & {"grpc", "google.protobuf", "yaml", "warren.client"} == set()
 
 
 @pytest.mark.parametrize("before", [(), ("-o", "json")], ids=str)
