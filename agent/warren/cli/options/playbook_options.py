@@ -27,7 +27,8 @@ def disable_grpc_fork_handlers() -> None:
     given = {name: os.environ[name]} if name in os.environ else {}
     os.environ[name] = "0"
     import_module("warren.client")
-    import_module("grpc").insecure_channel("unix:unused").close()  # The core reads it only now.
+    # gRPC's core reads the variable only when the first channel is opened.
+    import_module("warren.api.channels").for_user("unix:unused", None).close()
     del os.environ[name]
     os.environ.update(given)
 
