@@ -24,7 +24,15 @@ def test_reads_as_docker_compose_does(case: Path) -> None:
 
     project = reading.load(**asked, directory=case, environment=environment)
 
-    assert {"project": as_printed(project)} == json.loads(recorded)
+    assert as_printed(project) == without_derived_restart(json.loads(recorded)["project"])
+
+
+def without_derived_restart(project: dict[str, Any]) -> dict[str, Any]:
+    """Removes what Compose copies from `deploy.restart_policy`. Warren converts that directly."""
+    for service in project.get("services", {}).values():
+        if (service.get("deploy") or {}).get("restart_policy"):
+            del service["restart"]
+    return project
 
 
 def as_printed(project: Project) -> dict[str, Any]:

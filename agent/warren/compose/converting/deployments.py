@@ -23,10 +23,10 @@ _KNOWN = ("node.labels.", "node.role", "node.name", "node.arch", "node.os")
 # ------------------------------------------------------------------ single-host keys
 
 
-def _restart(value: Any, _path: str, service: ComposeService) -> Manifest:
-    """Converts `restart`, unless `deploy.restart_policy` overrides it."""
+def _restart(value: Any, path: str, service: ComposeService) -> Manifest:
+    """Converts `restart`, as far as `deploy.restart_policy` does not override it."""
     deploy = service.compose.get("deploy") or {}
-    if deploy.get("restart_policy") or str(deploy.get("mode")).endswith("-job"):
+    if str(deploy.get("mode")).endswith("-job"):
         return {}
     condition, _, attempts = str(value).partition(":")
     found: Manifest = {
@@ -34,7 +34,9 @@ def _restart(value: Any, _path: str, service: ComposeService) -> Manifest:
     }
     if attempts:
         found["max_attempts"] = int(attempts)
-    return {"restart": found}
+    stated = _restart_policy(deploy.get("restart_policy") or {}, path, service)["restart"]
+    agrees = stated.get("condition", found["condition"]) == found["condition"]
+    return {"restart": found | stated} if agrees else {}
 
 
 def default_restart(service: ComposeService) -> Manifest:

@@ -197,6 +197,25 @@ def test_a_swarm_service_is_restarted_after_any_exit() -> None:
     assert convert_web(deploy=limited) == ({"resources": {"limits": {"pids": 9}}}, [])
 
 
+@pytest.mark.parametrize(
+    ("restart", "policy", "expected"),
+    [
+        ("no", {"delay": "5s"}, {"condition": "none", "delay": "5s"}),
+        (
+            "on-failure:3",
+            {"condition": "on-failure"},
+            {"condition": "on_failure", "max_attempts": 3},
+        ),
+        ("on-failure:3", {"max_attempts": 5}, {"condition": "on_failure", "max_attempts": 5}),
+        ("on-failure:3", {"condition": "any"}, {"condition": "any"}),
+    ],
+)
+def test_restart_completes_a_restart_policy_unless_they_disagree(restart, policy, expected):
+    found, _ = convert_web(restart=restart, deploy={"restart_policy": policy})
+
+    assert found["restart"] == expected
+
+
 def test_all_errors_are_reported_together_with_line_and_key() -> None:
     converted = convert_services(
         {

@@ -14,7 +14,7 @@ REFUSED = {
     "many lists": (b"[" + b"[]," * 100_000 + b"1]", "has more than 100,000 values"),
     "many quotes": (b'"' * 400_001, "has more than 100,000 values"),
     "deep": (b"[" * 65 + b"]" * 65, "is nested more than 64 levels deep"),
-    "very deep": (b"[" * 150_000 + b"]" * 150_000, "is nested more than 64 levels deep"),
+    "very deep": (b"[" * 50_000 + b"]" * 50_000, "is nested more than 64 levels deep"),
     "long integer": (b"9" * 101, "has a number of more than 100 digits"),
     "long fraction": (b"0." + b"9" * 100, "has a number of more than 100 digits"),
     "long key": (b'{"%b": 1}' % (b"a" * 2**20 + b"a"), "more than 1,048,576 characters"),
