@@ -4,6 +4,7 @@ The image has busybox, this machine's Python, and only the modules that the two 
 that five hosts can pull it quickly.
 """
 
+import platform
 import py_compile
 import re
 import shutil
@@ -51,7 +52,9 @@ def _add_python(root: Path) -> None:
         base = next((each for each in (HERE, PACKAGES) if module.is_relative_to(each)), None)
         _copy(module, root, Path("/app") / module.relative_to(base) if base else module)
     binaries = (PYTHON, *(each for each in modules if each.suffix == ".so"))
-    for library in set(re.findall(r"(/\S+) \(0x", _output("ldd", *map(str, binaries)))):
+    # The machine may prefer a directory that the image does not search.
+    ldd = ("env", f"LD_LIBRARY_PATH=/lib/{platform.machine()}-linux-gnu", "ldd")
+    for library in set(re.findall(r"(/\S+) \(0x", _output(*ldd, *map(str, binaries)))):
         _copy(Path(library), root, Path(library))
     _copy(PYTHON, root, PYTHON)
     (root / "bin/python3").symlink_to(PYTHON)

@@ -47,6 +47,8 @@ make_root() {
   cp -r "$work/server/usr/share/postgresql/$major" "$root/usr/share/postgresql/$major"
   rm -rf "$root/usr/share/postgresql/$major/man"
   paths=$(find "$work/libraries" -name '*.so*' -printf '%h\n' | sort -u | tr '\n' ':')
+  # The machine may prefer a directory that the image does not search.
+  paths=$paths/lib/$(uname -m)-linux-gnu
   find "$programs" -type f \( -perm -u+x -o -name '*.so' \) \
     -exec env LD_LIBRARY_PATH="$paths" ldd {} + > "$work/needed" 2> /dev/null || true
   if grep 'not found' "$work/needed" >&2; then return 1; fi
