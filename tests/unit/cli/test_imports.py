@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from importlib import import_module
 
 import pytest
 
@@ -29,7 +30,9 @@ def test_the_list_of_commands_needs_no_command_and_no_record(words: tuple[str, .
     modules = imported(*words)
 
     assert below("warren.cli.commands", modules) <= {"completion"}
-    assert below("warren.model", modules) <= {"errors", "exposure", "image_names", "units"}
+    # argparse itself imports dataclasses, so only Warren's modules can be checked for it.
+    own = (vars(import_module(f"warren.{name}")) for name in below("warren", modules))
+    assert [each["__name__"] for each in own if each.keys() & {"dataclass", "dataclasses"}] == []
     assert modules & {"grpc", "google.protobuf", "yaml", "warren.client"} == set()
 
 
