@@ -32,9 +32,10 @@ def _restart(value: Any, path: str, service: ComposeService) -> Manifest:
     found: Manifest = {
         "condition": {"no": "none", "on-failure": "on_failure"}.get(condition, "any")
     }
-    if attempts:
+    policy = deploy.get("restart_policy") or {}
+    if attempts and policy.get("max_attempts") is None:
         found["max_attempts"] = int(attempts)
-    stated = _restart_policy(deploy.get("restart_policy") or {}, path, service)["restart"]
+    stated = _restart_policy(policy, path, service)["restart"]
     agrees = stated.get("condition", found["condition"]) == found["condition"]
     return {"restart": found | stated} if agrees else {}
 

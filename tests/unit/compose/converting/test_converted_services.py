@@ -208,6 +208,11 @@ def test_a_swarm_service_is_restarted_after_any_exit() -> None:
         ),
         ("on-failure:3", {"max_attempts": 5}, {"condition": "on_failure", "max_attempts": 5}),
         ("on-failure:3", {"condition": "any"}, {"condition": "any"}),
+        (
+            "on-failure:3",
+            {"max_attempts": 0, "delay": "5s"},
+            {"condition": "on_failure", "delay": "5s"},
+        ),
     ],
 )
 def test_restart_completes_a_restart_policy_unless_they_disagree(restart, policy, expected):
