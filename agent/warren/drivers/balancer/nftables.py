@@ -7,8 +7,8 @@ between the old and the new hook would match neither, and the client would be re
 connections are unaffected, because NAT sees only their first packet.
 
 The table contains a marker, which is a digest of its rules and contents. With one query, a new
-process can verify that the table is up to date and leave it untouched. The same query detects rules
-that another program has removed or flushed.
+process can verify that the table is up to date and leave it untouched. `host/ruleset.py` detects
+the rules and elements that another program has removed.
 
 This table publishes nothing on loopback addresses. Port ranges and ports on one address, including
 127.0.0.1, are in a second table (`scoped_table.py`). A `drop` in another table still takes
@@ -169,7 +169,7 @@ class Nftables:
         self._config, self._is_in_kernel = config, False
         name = self._rules.contents
         marks = nftables_text.delete(name, (marker,)) + nftables_text.add(name, (self._marker,))
-        code, _, _ = await self._nft("-f", "-", text=nftables_text.network_rules(config) + marks)
+        code, _, _ = await self._ruleset.commit(nftables_text.network_rules(config) + marks)
         self._is_in_kernel = code == 0
 
     async def _reset(self, config: BalancerConfig, layout: Layout) -> None:
@@ -206,7 +206,15 @@ class Nftables:
         """Checks the marker in the kernel, and reloads the table if it is out of date."""
         await ensure_route(config)
         contents = await self._contents(self._rules)
-        if contents is None or IPv6Address(self._marker) not in _addresses_in(contents):
+        if (
+            contents is None
+            or IPv6Address(self._marker) not in _addresses_in(contents)
+            or not await self._ruleset.has_contents(
+                # Rendering changes a layout's record of unused chains, so this uses a new one.
+                TABLE,
+                lambda: self._render(LAYOUTS[layout.name](), self._plan.everything()),
+            )
+        ):
             await self._load(config, layout, has_rules=contents is not None)
         elif not self._is_in_kernel:
             await self._adopt_chains(layout, self._plan.everything())
@@ -218,7 +226,7 @@ class Nftables:
         text = nftables_text.change(
             layout, changes, contents=self._rules.contents, marks=(before, self._marker)
         )
-        code, _, message = await self._nft("-f", "-", text=text)
+        code, _, message = await self._ruleset.commit(text)
         if code:
             log.warning("balancer: incremental update failed, reloading the table: %s", message)
             contents = await self._contents(self._rules)
@@ -226,19 +234,22 @@ class Nftables:
 
     async def _load(self, config: BalancerConfig, layout: Layout, *, has_rules: bool) -> None:
         """Loads the full plan in one transaction. Rules and chains are kept if they are current."""
-        name = self._rules.contents
-        empty = nftables_text.flush(layout, name)
+        empty = nftables_text.flush(layout, self._rules.contents)
         begin = (empty if has_rules else "") or self._rules.text
         if has_rules or config != nftables_text.fixed_part(config):
             # Existing rules may name networks that have been removed since.
             begin += nftables_text.network_rules(config)
         plan = self._plan.everything()
-        everything = nftables_text.change(layout, plan, contents=name, marks=("", self._marker))
-        code, _, message = await self._nft("-f", "-", text=begin + everything)
+        code, _, message = await self._ruleset.commit(begin + self._render(layout, plan))
         if code:
             raise DriverError(f"nftables rejected the rules: {message}")
         if has_rules and empty:
             await self._adopt_chains(layout, plan)
+
+    def _render(self, layout: Layout, plan: PlanDiff) -> str:
+        """Renders the commands that fill a table whose sets are empty."""
+        name, marks = self._rules.contents, ("", self._marker)
+        return nftables_text.change(layout, plan, contents=name, marks=marks)
 
     async def _adopt_chains(self, layout: Layout, plan: PlanDiff) -> None:
         """Tells the layout about the chains that an earlier process or plan may have left."""
@@ -346,8 +357,8 @@ class Nftables:
             if self._plan.holder(frontend)
         )
 
-    async def _nft(self, *arguments: str, text: str = "") -> tuple[int, str, str]:
-        return await run((*self._command, *arguments), text)
+    async def _nft(self, *arguments: str) -> tuple[int, str, str]:
+        return await run((*self._command, *arguments))
 
 
 def _addresses_in(listing: str) -> set[IPv6Address]:

@@ -16,7 +16,6 @@ from warren.drivers.balancer.listeners import Listeners, ProtocolPort
 from warren.drivers.balancer.protocols import BalancerConfig
 from warren.drivers.balancer.scoped_plan import ScopedFrontend, ScopedPlan
 from warren.drivers.balancer.scoped_text import CONTENTS, TABLE
-from warren.drivers.host.commands import run
 from warren.drivers.host.ruleset import Ruleset
 from warren.model.assignments import ServiceTraffic
 from warren.model.errors import DriverError
@@ -30,7 +29,6 @@ class ScopedTable:
     """The table `ip warren_ports`. The caller serializes the calls."""
 
     def __init__(self, command: Sequence[str]) -> None:
-        self._command = tuple(command)
         self._listeners = Listeners()
         self._ruleset = Ruleset(command)
         self._plan: ScopedPlan | None = None
@@ -111,7 +109,7 @@ class ScopedTable:
         cleanup = "".join(f"delete chain {TABLE} {name}\n" for name in unused)
         # The second script is for a table that another program or version has changed.
         for script in (rules + cleanup, f"add table {TABLE}\ndelete table {TABLE}\n{rules}"):
-            code, _, message = await run((*self._command, "-f", "-"), script)
+            code, _, message = await self._ruleset.commit(script)
             if not code:
                 return
         raise DriverError(f"nftables rejected the rules for port ranges and addresses: {message}")

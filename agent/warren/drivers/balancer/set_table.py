@@ -2,7 +2,8 @@
 
 Each update is one transaction that lists only the elements that differ. The table contains a digest
 of its rules and elements, so a new process leaves an up-to-date table untouched, and detects when
-another program has removed it or its rules. The firewalls and the rules for IPv6 clients use it.
+another program has removed it, its rules or an element. The firewalls and the rules for IPv6
+clients use it.
 """
 
 import asyncio
@@ -11,7 +12,6 @@ from collections.abc import Mapping, Sequence
 from ipaddress import IPv6Address
 
 from warren.drivers.balancer import nftables_text as text
-from warren.drivers.host.commands import run
 from warren.drivers.host.ruleset import Ruleset
 from warren.model.errors import DriverError
 
@@ -24,7 +24,6 @@ class SetTable:
 
     def __init__(self, table: str, command: Sequence[str] = ("nft",)) -> None:
         self._table = table
-        self._command = tuple(command)
         self._ruleset = Ruleset(command)
         self._rules = ""
         self._contents: Contents | None = None
@@ -47,7 +46,11 @@ class SetTable:
 
     async def _check(self, contents: Contents) -> None:
         listed = await self._list_digest()
-        if listed is None or _digest(contents) not in listed.split():
+        if (
+            listed is None
+            or _digest(contents) not in listed.split()
+            or not await self._ruleset.has_contents(self._table, lambda: self._additions(contents))
+        ):
             await self._load(contents, has_rules=listed is not None)
 
     async def _change(self, before: Contents, after: Contents) -> None:
@@ -55,8 +58,8 @@ class SetTable:
         deleted = (
             text.delete(name, sorted(old[name] - new[name]), table=self._table) for name in new
         )
-        added = (text.add(name, sorted(new[name] - old[name]), table=self._table) for name in new)
-        code, _, _ = await self._nft("".join((*deleted, *added)))
+        added = self._additions({name: new[name] - old[name] for name in new})
+        code, _, _ = await self._ruleset.commit("".join(deleted) + added)
         if code:  # Another program has changed or removed the rules.
             await self._load(after, has_rules=await self._list_digest() is not None)
 
@@ -66,8 +69,7 @@ class SetTable:
         begin = self._rules + f"add set {self._table} {self._digest_set} {{ type ipv6_addr; }}\n"
         if has_rules:
             begin = "".join(f"flush set {self._table} {name}\n" for name in sets)
-        added = (text.add(name, sorted(each), table=self._table) for name, each in sets.items())
-        code, _, stderr = await self._nft("".join((begin, *added)))
+        code, _, stderr = await self._ruleset.commit(begin + self._additions(sets))
         if code:
             raise DriverError(f"nftables rejected the rules: {stderr}")
 
@@ -77,6 +79,9 @@ class SetTable:
         code, stdout, _ = await self._ruleset.query(*listing)
         return stdout if code == 0 and self._ruleset.has_rules(self._table, self._rules) else None
 
+    def _additions(self, sets: Contents) -> str:
+        return "".join(text.add(name, sorted(sets[name]), table=self._table) for name in sets)
+
     def _with_digest(self, contents: Contents) -> Contents:
         return {**contents, self._digest_set: frozenset({_digest(contents)})}
 
@@ -84,9 +89,6 @@ class SetTable:
     def _digest_set(self) -> str:
         """The name of the digest set. It is derived from the rules, and so identifies them."""
         return f"contents_{hashlib.sha256(self._rules.encode()).hexdigest()[:16]}"
-
-    async def _nft(self, changes: str) -> tuple[int, str, str]:
-        return await run((*self._command, "-f", "-"), changes)
 
 
 def _digest(contents: Contents) -> str:

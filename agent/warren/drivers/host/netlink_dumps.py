@@ -166,12 +166,15 @@ def text_attribute(kind: int, text: str) -> bytes:
 
 def attributes(body: bytes, offset: int) -> dict[int, bytes]:
     """Returns the values of the attributes that begin at `offset`, by type."""
-    found = {}
+    return dict(each_attribute(body, offset))
+
+
+def each_attribute(body: bytes, offset: int = 0) -> Iterator[tuple[int, bytes]]:
+    """Yields the type and the value of each attribute. The items of a list all have one type."""
     while offset < len(body):
         length, kind = _ATTRIBUTE.unpack_from(body, offset)
-        found[kind] = body[offset + _ATTRIBUTE.size : offset + length]
+        yield kind, body[offset + _ATTRIBUTE.size : offset + length]
         offset += _aligned(length)
-    return found
 
 
 def _aligned(length: int) -> int:

@@ -1,11 +1,14 @@
 """Tests that each table's driver restores what other programs remove, and else runs no nft."""
 
+import json
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
+from warren.drivers.balancer import nftables_text
 from warren.drivers.balancer.nftables import Nftables
+from warren.drivers.balancer.nftables_ranges import LARGE
 from warren.drivers.firewall.guard import NftablesGuard
 from warren.drivers.firewall.protection import NftablesNodeFirewall
 from warren.drivers.host import ruleset
@@ -14,11 +17,14 @@ from warren.model.callers import Callers
 from tests.contract.drivers.network.test_guard import INSIDE, SUBNET
 from tests.contract.drivers.network.test_protection import RULES
 from tests.contract.drivers.network.test_scoped_ports import RANGE, with_ports
-from tests.contract.support.balancer_network import FIRST, a_service, apply
+from tests.contract.support.balancer_network import FIRST, VIP, a_service, apply
 from tests.contract.support.namespaces import run
 
 pytestmark = pytest.mark.usefixtures("no_rules")
 Sync = Callable[[], Awaitable[object]]
+LARGE_SERVICE = a_service(
+    *(f"10.88.9.{n + 2}" for n in range(LARGE)), name="large", vip=VIP + "0", published=81
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,6 +36,19 @@ class Table:
 
     def listing(self) -> list[str]:
         return sorted(run(f"nft --stateless list table {self.name}").splitlines())
+
+    def removals(self) -> list[dict]:
+        """Returns commands that each delete one element of a set, or flush a frontend's chain."""
+        found = []
+        for item in json.loads(run(f"nft -j list table {self.name}"))["nftables"]:
+            ((kind, each),) = item.items()
+            names = {key: each.get(key) for key in ("family", "table", "name")}
+            if "elem" in each:
+                key = each["elem"][0][0] if kind == "map" else each["elem"][0]
+                found.append({"delete": {"element": names | {"elem": [key]}}})
+            elif kind == "chain" and each["name"].startswith("to_"):
+                found.append({"flush": {"chain": names}})
+        return found
 
 
 def _driver(kind: str, command: Sequence[str]) -> tuple[str, Sync]:
@@ -43,8 +62,8 @@ def _driver(kind: str, command: Sequence[str]) -> tuple[str, Sync]:
         case "port ranges":
             balancer, service = Nftables(command, layout="ranges"), with_ports(RANGE)
             return "ip warren_ports", lambda: apply(balancer, service)
-    balancer, service = Nftables(command, layout=kind), a_service(FIRST)
-    return "ip warren", lambda: apply(balancer, service)
+    balancer = Nftables(command, layout=kind)
+    return "ip warren", lambda: apply(balancer, a_service(FIRST), LARGE_SERVICE)
 
 
 @pytest.fixture(params=["guard", "protection", "port ranges", "ranges", "chains", "linear"])
@@ -86,6 +105,62 @@ async def test_removed_rules_are_restored_by_the_next_call(table: Table, drift: 
     await table.sync()
 
     assert table.listing() == before
+
+
+async def test_any_removed_element_or_frontend_is_restored_by_the_next_call(
+    table: Table, tmp_path: Path
+) -> None:
+    before, removals, missed = table.listing(), table.removals(), []
+
+    for removal in removals:
+        (tmp_path / "removal").write_text(json.dumps({"nftables": [removal]}))
+        run(f"nft -j -f {tmp_path}/removal")
+        await table.sync()
+        if table.listing() != before:
+            missed.append(removal)
+
+    assert len(removals) > 1
+    assert missed == []
+
+
+async def test_an_update_does_not_hide_a_removed_element() -> None:
+    guard, callers = NftablesGuard(), Callers(guarded=SUBNET, open=frozenset({FIRST}))
+    await guard.apply(INSIDE, Callers(guarded=SUBNET))
+    await guard.apply(INSIDE, Callers(guarded=SUBNET))
+    run("nft flush set ip warren_guard guarded")
+
+    await guard.apply(INSIDE, callers)
+    await guard.apply(INSIDE, callers)
+
+    assert SUBNET in run("nft list set ip warren_guard guarded")
+
+
+async def test_contents_are_counted_only_after_a_transaction_of_another_program() -> None:
+    rules, rendered = ruleset.Ruleset(("nft",)), []
+
+    async def renderings() -> int:
+        assert await rules.has_contents("ip own", lambda: rendered.append(1) or "")
+        return len(rendered)
+
+    at_first = await renderings()
+    await ruleset.Ruleset(("nft",)).commit("add table ip own\n")
+    after_own = await renderings()
+    run("nft add table ip other")
+
+    assert (at_first, after_own, await renderings(), await renderings()) == (1, 1, 2, 2)
+
+
+async def test_a_large_table_is_counted_less_often(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ruleset, "COUNTED_PER_SECOND", 1)
+    rules = ruleset.Ruleset(("nft",))
+    script = nftables_text.add("ports", map(str, range(5000)), table="ip own")
+    await rules.commit("add table ip own\nadd set ip own ports { type inet_service; }\n" + script)
+    assert await rules.has_contents("ip own", lambda: script)
+
+    run("nft flush set ip own ports")
+
+    assert await rules.has_contents("ip own", lambda: script)
+    assert not await ruleset.Ruleset(("nft",)).has_contents("ip own", lambda: script)
 
 
 async def test_a_change_restores_a_flushed_firewall() -> None:
