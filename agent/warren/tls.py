@@ -21,6 +21,19 @@ def client_context(*, system_cas: bool) -> ssl.SSLContext:
     return context
 
 
+def accept_common_cas() -> None:
+    """Makes every context of this process accept a CA without the key usage extension.
+
+    It is for a child process whose libraries create their own contexts, and offer no option.
+    """
+    flags: Any = ssl.SSLContext.verify_flags
+
+    def set_flags(context: ssl.SSLContext, value: int) -> None:
+        flags.fset(context, value & ~ssl.VERIFY_X509_STRICT)
+
+    ssl.SSLContext.verify_flags = flags.setter(set_flags)
+
+
 def wrap_connected(context: ssl.SSLContext, sock: socket.socket, **options: Any) -> ssl.SSLSocket:
     """Starts TLS on a connected socket, as `context.wrap_socket` does.
 

@@ -71,7 +71,8 @@ def server_context(host: str) -> ssl.SSLContext:
 
 
 def _ca() -> certificate_files.Pair:
-    return certificate_files.a_pair("receivers", options="-addext keyUsage=keyCertSign")
+    """Like any CA from `openssl req -x509`, it lacks the key usage that strict checks require."""
+    return certificate_files.a_pair("receivers")
 
 
 @contextmanager

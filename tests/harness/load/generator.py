@@ -74,6 +74,8 @@ class Target:
         is_secure = parts.scheme == "https"
         self.host, self.port = parts.hostname, parts.port or (443 if is_secure else 80)
         self._trust = ssl.create_default_context(cafile=ca or None) if is_secure else None
+        if self._trust:  # Like curl, accept a CA without the key usage extension.
+            self._trust.verify_flags &= ~ssl.VERIFY_X509_STRICT
         self._server_name = (name or self.host) if is_secure else None
         self.head = f"GET {parts.path or '/'} HTTP/1.1\r\nHost: {name or parts.netloc}\r\n"
         self.idle: list[Connection] = []

@@ -51,6 +51,18 @@ async def test_a_url_from_a_windows_file_works_and_a_private_ca_must_be_trusted(
     assert (trusted, web.received) == ("", [Received(f"/hook/{TOKEN}", TITLE, BODY)])
 
 
+async def test_a_heartbeat_needs_a_trusted_ca(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    with receivers.http_receiver(tls=True) as web:
+        untrusted = await NotificationSender().ping(web.url("https").encode())
+        trust(monkeypatch, tmp_path)
+        trusted = await NotificationSender().ping(web.url("https").encode())
+
+    assert untrusted.startswith("the server's certificate is not trusted: ")
+    assert (trusted, len(web.received)) == ("", 1)
+
+
 @pytest.mark.filterwarnings("ignore:Session.login_data:DeprecationWarning")  # It is aiosmtpd's.
 async def test_mail_uses_starttls_and_a_password(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path

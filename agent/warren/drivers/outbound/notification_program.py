@@ -16,6 +16,7 @@ import urllib.error
 import urllib.request
 from typing import Any
 
+from warren import tls
 from warren.drivers.outbound import http_requests
 
 TIMEOUT_SECONDS = 10
@@ -29,6 +30,7 @@ def main() -> None:
     """Runs the job."""
     with contextlib.suppress(OSError):
         os.setpriority(os.PRIO_PROCESS, 0, 0)  # A manager runs before tasks, but this must not.
+    tls.accept_common_cas()
     job = json.load(sys.stdin)
     found = _SCHEME.fullmatch(job["url"])
     if found is None:
