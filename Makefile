@@ -189,9 +189,9 @@ chaos: setup
 calm: setup
 	@tools/chaos.py --store $(STORE) --calm $(or $(MINUTES),60)
 
-# Use many features together under faults for MINUTES=60, and look for leaks; VM=0 omits the VM, KEEP=1 keeps the hosts.
+# Use many features together under faults for MINUTES=60, and look for leaks; VM=0 or 1 overrides whether one host is a VM, KEEP=1 keeps the hosts.
 soak: setup
-	@PYTHONPATH=collections python -m tests.faults.soak --minutes $(or $(MINUTES),60) --vm $(or $(VM),1) \
+	@PYTHONPATH=collections python -m tests.faults.soak --minutes $(or $(MINUTES),60) $(if $(VM),--vm $(VM)) \
 	  $(if $(SEED),--seed $(SEED)) $(if $(KEEP),--keep)
 
 # These targets run the suites of the same name.

@@ -15,6 +15,11 @@ from tests.harness import ROOT, backup_storage, commands, receivers
 from tests.harness.cluster import use_test_contexts
 from tests.harness.fleet import locks
 
+VM_CORES = 3
+"""An emulated VM takes a whole core. On a single other one, the remaining hosts are overloaded, and
+rightly report problems that no fault explains.
+"""
+
 
 def main() -> int:
     options = _options()
@@ -28,6 +33,7 @@ def main() -> int:
         try:
             cluster.start(vm=options.vm == 1, reuse=options.keep)
             directory.mkdir(parents=True)
+            say("the hosts are " + ("four containers and a VM" if options.vm else "all containers"))
             say(f"the samples, the journals and the report are in {directory}")
             with (
                 backup_storage.s3(CLUSTER.directory / "s3", CLUSTER.gateway) as bucket,
@@ -44,7 +50,9 @@ def _options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.faults.soak", description=__doc__)
     minutes = f"the duration (default 60); trends are judged from {FULL_MINUTES}"
     parser.add_argument("--minutes", type=float, default=60.0, help=minutes)
-    parser.add_argument("--vm", type=int, choices=(0, 1), default=1, help="0: only containers")
+    vm = f"1: a VM as one of the workers, which is the default from {VM_CORES} cores"
+    has_cores = len(os.sched_getaffinity(0)) >= VM_CORES
+    parser.add_argument("--vm", type=int, choices=(0, 1), default=int(has_cores), help=vm)
     parser.add_argument("--seed", type=int, default=int(time.time()), help="selects the faults")
     keep = "keep the hosts afterward, and reuse kept ones with the code that they have"
     parser.add_argument("--keep", action="store_true", help=keep)
