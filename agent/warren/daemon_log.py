@@ -27,9 +27,13 @@ def configure(level: str, source: str = "", *, log_format: str = "text") -> None
     logging.getLogger("grpc._cython.cygrpc").addFilter(_is_actionable)
 
 
+def is_lost_caller(error: BaseException | None) -> bool:
+    """Returns True for gRPC's error if a caller disconnects while its response is sent."""
+    return type(error).__name__ == "ExecuteBatchError"
+
+
 def _is_actionable(record: logging.LogRecord) -> bool:
-    """Rejects the traceback that gRPC logs if a caller disconnects while its response is sent."""
-    return not record.exc_info or type(record.exc_info[1]).__name__ != "ExecuteBatchError"
+    return not (record.exc_info and is_lost_caller(record.exc_info[1]))
 
 
 class SingleLineFormatter(logging.Formatter):

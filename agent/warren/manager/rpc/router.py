@@ -19,6 +19,7 @@ from typing import Any, NoReturn
 import grpc
 from google.protobuf.message import Message
 
+from warren import daemon_log
 from warren.api import context_fingerprint, convert, methods, request_versions, status, warren_pb2
 from warren.api.methods import Method
 from warren.manager import authorization, request_rules
@@ -489,10 +490,11 @@ def _filter(handler: RpcHandler, response: Message, caller: ApiCaller) -> bool:
 async def abort_with_error(
     context: grpc.aio.ServicerContext[Any, Any], method: str, error: Exception
 ) -> NoReturn:
-    """Aborts a call with the status of `error`. Anything but a WarrenError is logged as a bug."""
+    """Aborts a call with the status of `error`. An unexpected error is logged as a bug."""
     if isinstance(error, grpc.aio.AbortError):
         raise error  # The handler has already set the status.
     if isinstance(error, WarrenError):
         await context.abort(status.code_of(error), str(error), status.metadata_of(error))
-    logger.error("%s failed with an internal error", method, exc_info=error)
+    if not daemon_log.is_lost_caller(error):
+        logger.error("%s failed with an internal error", method, exc_info=error)
     await context.abort(grpc.StatusCode.INTERNAL, status.INTERNAL_ERROR)
