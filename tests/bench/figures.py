@@ -219,8 +219,8 @@ def _entry(row: Figure) -> dict[str, object]:
 
 def render(figures: Figures, page: str) -> str:
     """Returns the page with each section from `<!-- figures: … -->` to `<!-- end -->` rewritten."""
-    places = {"machines": _machines(figures.machines)}
     shown = [row for row in figures.rows if row.section and row.values]
+    places = {"machines": _machines(figures.machines, {row.machine for row in shown})}
     for section in dict.fromkeys(row.section for row in shown):
         places[section] = _section([row for row in shown if row.section == section])
     for name, text in places.items():
@@ -232,10 +232,9 @@ def render(figures: Figures, page: str) -> str:
     return page
 
 
-def _machines(machines: Sequence[str]) -> str:
-    first, *others = machines
-    marked = [f"{mark.strip()} {text}" for mark, text in zip(MARKS[1:], others, strict=False)]
-    return "\n\n".join([f"Machine: {first}.", *marked])
+def _machines(machines: Sequence[str], shown: set[int]) -> str:
+    marked = [f"{MARKS[each].strip()} {machines[each]}" for each in sorted(shown - {0})]
+    return "\n\n".join([f"Machine: {machines[0]}.", *marked])
 
 
 def _section(rows: Sequence[Figure]) -> str:

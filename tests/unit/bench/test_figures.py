@@ -83,6 +83,12 @@ More words.
     )
 
 
+def test_a_page_has_no_footnote_for_a_machine_whose_results_it_does_not_show() -> None:
+    page = figures.render(replace(BOTH, rows=(START, replace(WRITES, section=""))), PAGE)
+
+    assert "<!-- figures: machines -->\nMachine: two cores.\n<!-- end -->" in page
+
+
 def test_the_page_shows_the_title_instead_of_the_name() -> None:
     titled = replace(BOTH, rows=(replace(START, title="Start one replica"),))
 
