@@ -244,6 +244,9 @@ class Run:
         questions: dict[str, Callable[[], list[str]]] = {
             "The faults and the clients ran to the end": lambda: sorted(set(self._errors)),
             "The cluster converges": self._converge,
+            "Requests reach the services": lambda: verdicts.unused(
+                self._activity(), ["calls with mutual TLS"]
+            ),
             "No write to the API is lost": lambda: checks.failures(
                 self._registers, self._connection
             ),
