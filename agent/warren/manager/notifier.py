@@ -1,8 +1,9 @@
 """Sends the changes of the list of problems to the notification channels, and the heartbeat.
 
-The leader records what a channel has been told after each delivery, so its successor repeats at
-most one message and loses none. A manager without a leader cannot write, so it reports only that it
-has none, and records that in a file. `core/notifications/` makes the decisions.
+The leader marks the alerts of a message as unconfirmed before a delivery, and records the result
+after it, so its successor repeats at most one message and loses none. A manager without a leader
+cannot write, so it reports only that it has none, and records that in a file. `core/notifications/`
+makes the decisions.
 """
 
 import asyncio
@@ -27,7 +28,7 @@ from warren.manager.api.notifications import FindProblems
 from warren.manager.context import ManagerContext, cluster_of
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
-from warren.model.notifications import ReceiverStatus
+from warren.model.notifications import NotificationChannel, ReceiverStatus
 from warren.state.cluster import ClusterState
 from warren.state.commands import SetReceiverStatus
 from warren.store.watch import wait_until
@@ -79,7 +80,7 @@ class Notifier:
         for channel in (each for each in settings.channels if self._is_idle(each.secret, now)):
             name = channel.secret
             if found := messages.due(state, channel, self._status(name), self._sightings, now):
-                self._deliveries[name] = group.create_task(self._deliver(state, name, found))
+                self._deliveries[name] = group.create_task(self._notify(state, channel, found))
         name = settings.heartbeat_secret
         # The heartbeat of a restored copy would hide an outage of the original.
         if is_leader and name and not cluster_of(state).restored_at and self._is_idle(name, now):
@@ -109,6 +110,19 @@ class Notifier:
         # A longer wait means that the clock was set back.
         return (delivery is None or delivery.done()) and not now < at < now + 2 * HEARTBEAT_INTERVAL
 
+    async def _notify(
+        self, state: ClusterState, channel: NotificationChannel, message: Message
+    ) -> None:
+        """Sends the message, but takes back no alert that a successor would believe to be open."""
+        secret, before = channel.secret, self._status(channel.secret)
+        self._told[secret] = messages.while_sending(before, message)
+        if await self._record(secret):
+            await self._deliver(state, secret, message)
+        elif problems := messages.due(
+            state, channel, before, self._sightings, self._context.now(), may_end=False
+        ):
+            await self._deliver(state, secret, problems)
+
     async def _deliver(self, state: ClusterState, secret: str, message: Message | None) -> None:
         """Sends the message, or the heartbeat if there is none."""
         error = await receivers.deliver(self._context, state, secret, message)
@@ -125,18 +139,21 @@ class Notifier:
             self._told[secret] = ReceiverStatus(alerts=message.alerts if message else ())
         await self._record(secret)
 
-    async def _record(self, secret: str) -> None:
+    async def _record(self, secret: str) -> bool:
+        """Stores the receiver's status, and returns False if the log has rejected it."""
         store, status = self._context.store, self._status(secret)
         if self._find_problems and status != store.state.receivers.get(secret, _NO_STATUS):
             try:
                 await store.commit(SetReceiverStatus(secret=secret, status=status))
             except WarrenError as error:
                 logger.warning("cannot record what was sent to %s: %s", secret, error)
+                return False
         elif not self._find_problems and self._told != self._saved:
             self._saved = dict(self._told)
             stored = {name: MessageToDict(convert.to_message(s)) for name, s in self._told.items()}
             with fallbacks.on_os_error("a restart may lose the resolution of an alert"):
                 write_atomic(self._file, json.dumps(stored).encode())
+        return True
 
 
 def _load(path: Path) -> dict[str, ReceiverStatus]:

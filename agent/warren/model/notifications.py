@@ -67,11 +67,13 @@ class Alert:
     sent_at: datetime
     problems: int = 0
     """The number of problems that the object had at that time."""
+    unconfirmed: bool = False
+    """True if a message that opens, changes or resolves the alert may or may not have arrived."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReceiverStatus:
-    """The status of a channel or of the heartbeat. The leader writes it after a delivery."""
+    """The status of a channel or of the heartbeat. The leader writes it around a delivery."""
 
     alerts: tuple[Alert, ...] = ()
     error: str = ""

@@ -63,6 +63,16 @@ class Rig:
         self.stop()
         self.notifier = Notifier(self.context, self._find)
 
+    def reject_writes_after_a_delivery(self) -> None:
+        """Makes the log reject the record of the next message, as after a loss of the quorum."""
+
+        async def send(*message: Any) -> str:
+            del self.sender.send
+            self.kit.log.fail_next()
+            return await self.sender.send(*message)
+
+        self.sender.send = send
+
     def stop(self) -> None:
         for delivery in self.notifier._deliveries.values():
             delivery.cancel()
@@ -136,7 +146,7 @@ async def test_a_problem_is_sent_after_the_delay_and_resolved_after_five_minutes
         ("chat", "warren: 1 new problem", "critical: node w2: down"),
         ("chat", "warren: 1 resolved", "resolved: node w2 (after 9m)"),
     ]
-    assert (len(rig.kit.log.entries), rig.kit.state.receivers) == (2, {})
+    assert (len(rig.kit.log.entries), rig.kit.state.receivers) == (4, {})
 
 
 async def test_short_problems_are_sent_only_if_they_keep_coming_back(rig: Rig) -> None:
@@ -375,7 +385,7 @@ async def test_a_new_leader_loses_no_message_and_repeats_at_most_one(rig: Rig, m
     rig.problems = [DOWN]
     rig.sender.hanging = {"chat"} if moment == "during" else set()
     if moment == "unrecorded":
-        rig.kit.log.fail_next()
+        rig.reject_writes_after_a_delivery()
     await rig.wait(timedelta(seconds=20 if moment == "before" else 40))
 
     rig.elect_new_leader()
@@ -387,6 +397,64 @@ async def test_a_new_leader_loses_no_message_and_repeats_at_most_one(rig: Rig, m
 
     expected = ["critical"] * (2 if moment == "unrecorded" else 1) + ["resolved"]
     assert [each.split(":")[0] for each in rig.bodies()] == expected
+
+
+@pytest.mark.parametrize(
+    ("lasting", "unrecorded", "expected"),
+    [
+        ([WEB.warning("bad")], [], ["warning", "resolved", "warning"]),
+        ([WEB.critical("down")], [WEB.warning("bad")], ["critical", "warning", "critical"]),
+        ([WEB.warning("bad")], [WEB.critical("down")], ["warning", "critical", "warning"]),
+        ([], [WEB.warning("bad")], ["warning", "resolved"]),
+    ],
+    ids=["resolved", "lowered", "raised", "opened"],
+)
+async def test_a_new_leader_corrects_a_message_that_its_predecessor_could_not_record(
+    rig: Rig, lasting: Any, unrecorded: Any, expected: list[str]
+) -> None:
+    rig.problems = lasting
+    await rig.wait(MINUTE)
+    rig.problems = unrecorded
+    rig.reject_writes_after_a_delivery()
+    for _ in range(60):
+        if len(rig.bodies()) < len(expected) - 1:
+            await rig.wait(MINUTE / 6)
+
+    rig.problems = lasting
+    for length in (MINUTE / 6, HOUR, HOUR):
+        rig.elect_new_leader()
+        await rig.wait(length)
+
+    assert [each.split(":")[0] for each in rig.bodies()] == expected
+
+
+async def test_a_problem_that_returns_is_sent_if_its_resolution_may_have_arrived(rig: Rig) -> None:
+    rig.problems = [DOWN]
+    await rig.wait(MINUTE)
+    rig.problems, rig.sender.errors["chat"] = [], "timed out"
+    await rig.wait(10 * MINUTE)
+    rig.problems = [DOWN]
+    await rig.wait(MINUTE)
+    rig.sender.errors.clear()
+    await rig.wait(10 * MINUTE)
+
+    assert [each.splitlines()[0] for each in rig.bodies()] == ["critical: node w2: down"] * 2
+
+
+async def test_a_leader_that_cannot_write_sends_problems_but_no_resolutions(rig: Rig) -> None:
+    rig.problems = [DOWN]
+    await rig.wait(MINUTE)
+    rig.problems = []
+    for _ in range(30):
+        rig.kit.log.fail_next()
+    await rig.wait(5.5 * MINUTE)
+    rig.problems = [WEB.warning("slow")]
+    await rig.wait(MINUTE)
+    assert rig.bodies()[1:] == ["warning: service web: slow"]
+
+    await rig.wait(10 * MINUTE)
+
+    assert [each.split(" (")[0] for each in rig.bodies()[2:]] == ["resolved: node w2"]
 
 
 async def test_a_log_that_rejects_writes_causes_no_repeats(rig: Rig) -> None:
@@ -411,14 +479,15 @@ async def test_a_failing_channel_is_a_problem_and_then_gets_the_current_state(ri
     rig.sender.errors.clear()
     await rig.wait(10 * MINUTE)
 
-    assert rig.bodies() == [
-        "warning: service web: slow\nThis channel was unreachable from 2026-06-01 12:00 UTC."
+    assert rig.bodies() == [  # The first attempt may have arrived, although it failed.
+        "warning: service web: slow\nresolved: node w2 (after 1h)\n"
+        "This channel was unreachable from 2026-06-01 12:00 UTC."
     ]
     assert rig.bodies("mail")[1].startswith(
         "warning: notification chat: cannot be delivered: HTTP status 429"
     )
     assert rig.bodies("mail")[-1].startswith("resolved: notification chat")
-    assert (attempts < 80, writes) == (True, 5)
+    assert (attempts < 80, writes) == (True, 10)
 
 
 async def test_a_channel_that_hangs_delays_neither_the_others_nor_the_heartbeat(rig: Rig) -> None:
@@ -442,7 +511,7 @@ async def test_a_cluster_at_rest_writes_nothing_and_a_removed_channel_is_forgott
     rig.configure()
     await rig.wait(MINUTE)
 
-    assert (len(rig.kit.log.entries), receivers.exist(rig.kit.state)) == (2, False)
+    assert (len(rig.kit.log.entries), receivers.exist(rig.kit.state)) == (3, False)
 
 
 async def test_a_restored_copy_says_so_and_sends_no_heartbeat(rig: Rig) -> None:
@@ -515,19 +584,33 @@ PROBLEMS = st.builds(
 )
 
 
-@given(st.lists(st.tuples(st.lists(PROBLEMS, max_size=3), st.integers(1, 8), st.booleans())))
+FATES = st.sampled_from(["recorded", "unrecorded", "lost"])
+
+
+@given(st.lists(st.tuples(st.lists(PROBLEMS, max_size=3), st.integers(1, 8), st.booleans(), FATES)))
 def test_after_any_history_a_channel_knows_exactly_the_lasting_problems(history: Any) -> None:
     settings = NotificationSettings(channels=(CHAT,), delay=timedelta(seconds=3))
     state: ClusterState = a_state(notifications=settings)
     now, status, seen = NOON, ReceiverStatus(), Sightings(started_at=NOON)
     last = [Subject(Kind.SERVICE, "a").warning("bad")]
-    for problems, rounds, is_new_leader in [*history, (last, 8, False)]:
+    known = {}
+    for problems, rounds, is_new_leader, fate in [*history, (last, 8, False, "recorded")]:
         seen = Sightings(started_at=now) if is_new_leader else seen
         for _ in range(rounds):
             seen = sightings.observe(seen, problems, Timing(settings.delay), now)
             if message := messages.due(state, CHAT, status, seen, now):
                 assert message.body
-                status = ReceiverStatus(alerts=message.alerts)
+                for line in reversed(message.body.splitlines() if fate != "lost" else ()):
+                    level, subject = line.partition(" (")[0].split(": ")[:2]
+                    known[subject] = level
+                if fate == "recorded":
+                    status = ReceiverStatus(alerts=message.alerts)
+                else:
+                    status, seen = (
+                        messages.while_sending(status, message),
+                        Sightings(started_at=now),
+                    )
             now += timedelta(seconds=5)
 
+    assert {each for each in known.items() if each[1] != "resolved"} == {("service a", "warning")}
     assert [(each.name, each.severity) for each in status.alerts] == [("a", Severity.WARNING)]

@@ -42,11 +42,16 @@ def due(
     status: ReceiverStatus,
     sightings: Sightings,
     now: datetime,
+    *,
+    may_end: bool = True,
 ) -> Message | None:
-    """Returns the message that the channel should get now, if any."""
+    """Returns the message that the channel should get now, if any.
+
+    Without `may_end`, the message neither resolves an alert nor lowers its severity.
+    """
     told = {(each.kind, each.name): each for each in status.alerts}
     alerts, problems = {}, {}
-    for alert, problem in _open_alerts(state, channel, told, sightings, now):
+    for alert, problem in _open_alerts(state, channel, told, sightings, now, may_end=may_end):
         alerts[alert.kind, alert.name], problems[alert.kind, alert.name] = alert, problem
     new = [key for key, alert in alerts.items() if alert != told.get(key)]
     old = [key for key, alert in alerts.items() if alert == told.get(key) and problems[key]]
@@ -81,12 +86,27 @@ def due(
     )
 
 
+def while_sending(status: ReceiverStatus, message: Message) -> ReceiverStatus:
+    """Returns a status that is true whether or not the message arrives.
+
+    A failing channel gains no alerts, because they would pile up for as long as it fails.
+    """
+    before = {(each.kind, each.name): each for each in status.alerts}
+    after = {(each.kind, each.name): each for each in message.alerts}
+    same = {key for key in before.keys() & after if before[key].severity is after[key].severity}
+    alerts = before if status.error else after | before
+    marked = (a if key in same else replace(a, unconfirmed=True) for key, a in alerts.items())
+    return replace(status, alerts=tuple(marked))
+
+
 def _open_alerts(
     state: ClusterState,
     channel: NotificationChannel,
     told: dict[tuple[str, str], Alert],
     sightings: Sightings,
     now: datetime,
+    *,
+    may_end: bool,
 ) -> Iterator[tuple[Alert, Problem | None]]:
     """Yields each alert that should be open, causes first, with its problem if that is known."""
     timing = Timing(state.notifications.effective_delay)
@@ -96,11 +116,11 @@ def _open_alerts(
         for kind, name in [each for each in ordered if each in objects]:
             before, seen = told.get((kind, name)), sightings.by_key.get(Key(kind, name, level))
             was_told = before is not None and before.severity.reaches(level)
-            if was_told and sightings.has_ended(Key(kind, name, level), timing, now):
+            if was_told and may_end and sightings.has_ended(Key(kind, name, level), timing, now):
                 continue
             whole = Key(kind, name, channel.severity)
             is_same = before is not None and before.severity is level
-            if before and is_same and not (seen and sightings.has_grown(whole, before)):
+            if before and is_same and not (seen and _is_outdated(before, seen, whole, sightings)):
                 yield before, seen.problem if seen else None
             elif seen is not None and (was_told or _is_new(state, channel, seen)):
                 since = before.since if before else seen.open_since or now
@@ -110,6 +130,11 @@ def _open_alerts(
             else:
                 continue
             objects.remove((kind, name))
+
+
+def _is_outdated(told: Alert, seen: Sighting, whole: Key, sightings: Sightings) -> bool:
+    """Returns True if the channel may not know of an open problem of the alert's object."""
+    return (told.unconfirmed and seen.open_since is not None) or sightings.has_grown(whole, told)
 
 
 def _lines(
