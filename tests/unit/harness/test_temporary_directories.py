@@ -4,9 +4,8 @@ import getpass
 import os
 import subprocess
 import sys
-from pathlib import Path
 
-ROOT = Path(__file__).parents[3]
+from tests.harness import ROOT
 
 # The second process takes the lock of a directory between its last unlink and its rmdir.
 COMPETING_CLEANUP = """
