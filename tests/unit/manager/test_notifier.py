@@ -487,7 +487,42 @@ async def test_a_failing_channel_is_a_problem_and_then_gets_the_current_state(ri
         "warning: notification chat: cannot be delivered: HTTP status 429"
     )
     assert rig.bodies("mail")[-1].startswith("resolved: notification chat")
-    assert (attempts < 80, writes) == (True, 10)
+    assert (attempts < 80, writes) == (True, 12)
+
+
+async def test_a_new_leader_resolves_what_its_predecessor_sent_to_a_recovering_channel(
+    rig: Rig,
+) -> None:
+    rig.problems, rig.sender.errors["chat"] = [WEB.warning("slow")], "HTTP status 429"
+    await rig.wait(10 * MINUTE)
+    rig.problems = [WEB.warning("slow"), DOWN]
+    await rig.wait(10 * MINUTE)
+    rig.sender.errors.clear()
+    rig.reject_writes_after_a_delivery()
+    for _ in range(30):
+        if not rig.bodies():
+            await rig.wait(MINUTE / 6)
+    assert "critical: node w2: down" in rig.bodies()[0]
+
+    rig.problems = []
+    rig.elect_new_leader()
+    await rig.wait(HOUR)
+
+    assert "resolved: node w2" in rig.bodies()[-1]
+
+
+async def test_a_failing_channel_keeps_the_alerts_it_received_and_the_latest_others(
+    rig: Rig,
+) -> None:
+    rig.problems = [DOWN]
+    await rig.wait(MINUTE)
+    rig.sender.errors["chat"] = "HTTP status 429"
+    for batch in range(6):
+        rig.problems = [Subject(Kind.SERVICE, f"s{batch}-{n}").warning("bad") for n in range(10)]
+        await rig.wait(10 * MINUTE)
+
+    kept = {each.name.partition("-")[0] for each in rig.kit.state.receivers["chat"].alerts}
+    assert kept == {"w2", "s0", "s3", "s4", "s5"}  # The first failed attempt had s0.
 
 
 async def test_a_channel_that_hangs_delays_neither_the_others_nor_the_heartbeat(rig: Rig) -> None:
@@ -584,7 +619,7 @@ PROBLEMS = st.builds(
 )
 
 
-FATES = st.sampled_from(["recorded", "unrecorded", "lost"])
+FATES = st.sampled_from(["recorded", "unrecorded", "lost", "failed"])
 
 
 @given(st.lists(st.tuples(st.lists(PROBLEMS, max_size=3), st.integers(1, 8), st.booleans(), FATES)))
@@ -600,11 +635,15 @@ def test_after_any_history_a_channel_knows_exactly_the_lasting_problems(history:
             seen = sightings.observe(seen, problems, Timing(settings.delay), now)
             if message := messages.due(state, CHAT, status, seen, now):
                 assert message.body
-                for line in reversed(message.body.splitlines() if fate != "lost" else ()):
+                lines = [each for each in message.body.splitlines() if ": " in each]
+                for line in reversed(lines if fate.endswith("recorded") else ()):
                     level, subject = line.partition(" (")[0].split(": ")[:2]
                     known[subject] = level
                 if fate == "recorded":
                     status = ReceiverStatus(alerts=message.alerts)
+                elif fate == "failed":
+                    status = messages.while_sending(status, message)
+                    status = replace(status, error="no", failing_since=status.failing_since or now)
                 else:
                     status, seen = (
                         messages.while_sending(status, message),

@@ -1,6 +1,6 @@
 """Compares the open problems with what a channel has been told, and writes the message for it.
 
-A message is the difference between two states, so a channel that was unreachable gets no backlog.
+A message is the difference between two states, so a channel that was unreachable gets only one.
 """
 
 import re
@@ -89,12 +89,15 @@ def due(
 def while_sending(status: ReceiverStatus, message: Message) -> ReceiverStatus:
     """Returns a status that is true whether or not the message arrives.
 
-    A failing channel gains no alerts, because they would pile up for as long as it fails.
+    Alerts that begin and end while a channel fails would pile up, so only the latest are kept.
     """
     before = {(each.kind, each.name): each for each in status.alerts}
     after = {(each.kind, each.name): each for each in message.alerts}
     same = {key for key in before.keys() & after if before[key].severity is after[key].severity}
-    alerts = before if status.error else after | before
+    alerts, since = after | before, status.failing_since
+    missed = [key for key, a in before.items() if key not in after and since and a.sent_at > since]
+    for key in sorted(missed, key=lambda each: before[each].sent_at)[:-LINES_MAX]:
+        del alerts[key]
     marked = (a if key in same else replace(a, unconfirmed=True) for key, a in alerts.items())
     return replace(status, alerts=tuple(marked))
 
