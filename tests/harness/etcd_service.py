@@ -7,7 +7,6 @@ import json
 import shutil
 import threading
 import time
-import urllib.request
 from collections.abc import Iterable
 from datetime import timedelta
 from http.client import HTTPException
@@ -20,6 +19,7 @@ from warren.model.errors import WarrenError
 
 from tests.harness import debs, documented
 from tests.harness.fleet import base, commands
+from tests.harness.web import fetch
 
 PORT = 12379
 SLOTS = (1, 2, 3)
@@ -45,9 +45,8 @@ class Writer:
             body = json.dumps({"key": encoded, "value": encoded}).encode()
             url = f"http://{self._addresses[self.failures % len(self._addresses)]}:{PORT}/v3/kv/put"
             try:
-                with urllib.request.urlopen(url, body, timeout=2) as response:
-                    if "revision" in json.load(response)["header"]:
-                        self.acknowledged[key] = time.monotonic()
+                if "revision" in json.loads(fetch(url, body, timeout=2))["header"]:
+                    self.acknowledged[key] = time.monotonic()
             except (OSError, HTTPException):
                 self.failures += 1
 

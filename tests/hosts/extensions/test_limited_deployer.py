@@ -5,13 +5,13 @@ import os
 import re
 import subprocess
 import sys
-from urllib.request import ProxyHandler, build_opener
 
 import pytest
 from warren.client.client import connect
 
 from tests.harness import ROOT
 from tests.harness.shared import FLEET, INVENTORY, REGISTRY
+from tests.harness.web import fetch
 
 OWN, OTHER = "team", "others"
 WARREN = (sys.executable, "-m", "warren.cli.main")
@@ -85,8 +85,7 @@ def test_it_forwards_a_port_only_to_its_own_tasks(team):
     with subprocess.Popen(command, env=team, **pipes) as process:
         try:
             address = re.search(r"127\.0\.0\.1:\d+", process.stdout.readline())[0]
-            with build_opener(ProxyHandler({})).open(f"http://{address}/", timeout=20) as answer:
-                assert answer.read() == b"page\n"
+            assert fetch(f"http://{address}/", timeout=20) == "page\n"
         finally:
             process.kill()
 

@@ -6,7 +6,6 @@ Both clusters run the service `fo-web`, whose responses name their cluster as th
 import json
 import shlex
 import time
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 
@@ -17,6 +16,7 @@ from warren.model.links import PeeringRole, address_in
 
 from tests.bench import targets
 from tests.harness.waiting import wait_until
+from tests.harness.web import fetch
 from tests.hosts.support import service_mesh
 from tests.hosts.support.containers import containers_of
 from tests.hosts.support.service_mesh import TIMEOUT, deploy, on_node
@@ -97,8 +97,7 @@ def ask(client, task, address=WEB, port=8080):
 
 def published_version(site, node):
     """Returns the cluster that responds to an external client of the node."""
-    with urllib.request.urlopen(f"http://{site.address(node)}:{PUBLISHED}/", timeout=30) as reply:
-        return json.load(reply)["version"]
+    return json.loads(fetch(f"http://{site.address(node)}:{PUBLISHED}/", timeout=30))["version"]
 
 
 def wait_answer(client, task, expected, address=WEB):

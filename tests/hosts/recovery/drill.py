@@ -2,8 +2,6 @@
 
 import threading
 import time
-import urllib.error
-import urllib.request
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
@@ -14,6 +12,7 @@ from warren.model.views import ClusterView
 
 from tests.harness.cluster import Cluster
 from tests.harness.waiting import wait_until
+from tests.harness.web import fetch
 
 CLUSTER = Cluster(name="recovery", tuned=False)
 FLEET, HOSTS = CLUSTER.name, CLUSTER.hosts
@@ -59,10 +58,9 @@ class RequestLoop(threading.Thread):
         while not self._leaves.wait(0.05):
             for address in ADDRESSES:
                 try:
-                    with urllib.request.urlopen(f"http://{address}:8080/", timeout=3) as page:
-                        page.read()
+                    fetch(f"http://{address}:8080/", timeout=3)
                     self.answered += 1
-                except (urllib.error.URLError, OSError) as error:
+                except OSError as error:
                     self.refused.append(f"{address}: {error}")
 
     def leave(self) -> None:

@@ -4,7 +4,6 @@ import json
 import os
 import subprocess
 import sys
-import urllib.request
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
@@ -14,6 +13,7 @@ from warren.client.client import Client
 
 from tests.harness import ROOT
 from tests.harness.shared import FLEET, REGISTRY
+from tests.harness.web import fetch
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -88,10 +88,7 @@ class Application:
 
 def fetch_text(url: str, data: str | None = None) -> str:
     """Returns the response body of a GET, or of a POST if there is data."""
-    body = None if data is None else data.encode()
-    with urllib.request.urlopen(url, data=body, timeout=10) as response:
-        text: str = response.read().decode()
-    return text
+    return fetch(url, None if data is None else data.encode(), timeout=10)
 
 
 def fetch_json(url: str, data: str | None = None) -> Any:

@@ -4,7 +4,6 @@ import hashlib
 import json
 import sys
 import urllib.error
-import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from datetime import timedelta
@@ -19,6 +18,7 @@ from warren.model.tasks import Task
 from tests.harness import ROOT
 from tests.harness.commands import run
 from tests.harness.shared import REGISTRY
+from tests.harness.web import fetch
 
 APPLICATION = ROOT / "tests/harness/images/mesh_app"
 TIMEOUT = timedelta(minutes=3)
@@ -33,10 +33,9 @@ def image(registry: str = REGISTRY) -> str:
     sources = b"".join(each.read_bytes() for each in sorted(APPLICATION.glob("*.py")))
     tag = hashlib.sha256(sources).hexdigest()[:12]
     try:
-        with urllib.request.urlopen(f"http://{registry}/v2/meshapp/tags/list", timeout=30) as reply:
-            tags = json.load(reply)["tags"] or ()
-    except urllib.error.HTTPError as error:
-        error.close()
+        listing = fetch(f"http://{registry}/v2/meshapp/tags/list", timeout=30)
+        tags = json.loads(listing)["tags"] or ()
+    except urllib.error.HTTPError:
         tags = ()
     if tag not in tags:
         run(sys.executable, str(APPLICATION / "build.py"), f"{registry}/meshapp:{tag}")

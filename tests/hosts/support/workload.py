@@ -1,6 +1,5 @@
 """The workload that must survive every playbook: services, a volume, a secret, a route, a job."""
 
-import urllib.request
 from datetime import timedelta
 from typing import Any
 
@@ -12,6 +11,7 @@ from warren.model.nodes import Availability, NodeState
 from tests.harness.cluster import Cluster
 from tests.harness.commands import run
 from tests.harness.waiting import wait_until
+from tests.harness.web import fetch
 
 PUBLISHED = 8090
 ROUTE = "web.example"
@@ -116,6 +116,4 @@ def in_store(client: Client, command: str) -> str:
 
 
 def get(url: str) -> str:
-    request = urllib.request.Request(url, headers={"Host": ROUTE})
-    with urllib.request.urlopen(request, timeout=30) as response:
-        return response.read().decode()
+    return fetch(url, site=ROUTE, timeout=30)
