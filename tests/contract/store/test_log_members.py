@@ -1,6 +1,8 @@
 """Changes of membership and leadership: the same tests for both engines and for the fake log."""
 
+import asyncio
 from collections.abc import AsyncIterator
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -74,3 +76,21 @@ async def test_a_former_leader_refuses_changes(leader: ReplicatedLog) -> None:
         await leader.propose(b"one", TIMEOUT)
     with pytest.raises(Unavailable):
         await leader.remove_member("n2", TIMEOUT)
+
+
+async def test_a_change_waits_for_a_member_that_is_reconnecting(tmp_path: Path) -> None:
+    async with new_log(tmp_path, None) as engines:
+        three = await ThreeMembers(engines).form()
+        await three.stop(3)
+        await three.logs[1].transfer_leadership(TIMEOUT, "n2")
+        leader = await three.wait_leader()
+        await leader.read_barrier(TIMEOUT)
+        with pytest.raises(FailedPrecondition, match="quorum would be lost"):
+            await leader.demote_member("n1", timedelta(milliseconds=100))
+
+        demotion = asyncio.create_task(leader.demote_member("n1", TIMEOUT))
+        await leader.read_barrier(TIMEOUT)  # The first attempt has been made.
+        await three.start(3)
+        await demotion
+
+        assert voters(leader) == {"n1": False, "n2": True, "n3": True}

@@ -183,7 +183,9 @@ def test_a_change_that_would_lose_the_quorum_is_rejected() -> None:
     answer = _change(world, MemberChange(type=ChangeType.REMOVE, node_id="n3"))
 
     assert answer == RequestRejected(
-        reason="quorum would be lost: 1 of the 2 remaining managers are reachable, and 2 are needed"
+        reason="quorum would be lost: 1 of the 2 remaining managers are reachable, "
+        "and 2 are needed",
+        transient=True,
     )
     world.settle()
 

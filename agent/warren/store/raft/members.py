@@ -93,7 +93,7 @@ class ChangeRejected:
 
     reason: str
     transient: bool = False
-    """True if the cause should clear within a round trip, so the caller should retry."""
+    """True if the cause may clear soon, so the caller should retry."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -103,11 +103,9 @@ class Readiness:
     settled: bool
     """True if the leader's no-op entry and the last membership change are committed."""
     present: frozenset[str]
-    """The members that responded within the last election timeout, including the leader."""
+    """The connected members that responded recently, including the leader."""
     caught_up: frozenset[str]
     """The members whose log is within `CAUGHT_UP` entries of the leader's."""
-    connected: frozenset[str] = frozenset()
-    """The members with an open connection. A newly connected member is not `present` yet."""
     needs_majority: bool = True
     """False if one voter can commit entries alone."""
 
@@ -221,5 +219,5 @@ def _checked(after: Configuration, ready: Readiness) -> Configuration | ChangeRe
     return ChangeRejected(
         reason=f"quorum would be lost: {here} of the {len(after.voters)} remaining managers are "
         f"reachable, and {after.quorum} are needed",
-        transient=after.has_quorum(ready.present | ready.connected),
+        transient=True,  # A member may be reconnecting.
     )

@@ -516,11 +516,12 @@ class RaftNode:
         assert isinstance(role, Leader)
         enough = max(1, self.log.last_index - members.CAUGHT_UP)
         settled = self.log.configuration_index <= self.raft.commit
+        # A new leader counts every member as active at first, even one that is down.
+        connected = self.raft.connected | {self.raft.me}
         return Readiness(
             settled=settled and replication.has_committed_in_term(self.raft),
-            present=elections.recently_active(self.raft, now),
+            present=elections.recently_active(self.raft, now) & connected,
             caught_up=frozenset(p for p, known in role.progress.items() if known.match >= enough),
-            connected=self.raft.connected,
         )
 
     def _current_acks(self) -> dict[str, AckRecord]:

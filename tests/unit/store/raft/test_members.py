@@ -87,18 +87,10 @@ def test_a_change_that_loses_the_quorum_is_rejected() -> None:
     answer = members.change(of("n1", "n2", "n3"), wish, few)
 
     assert answer == ChangeRejected(
-        reason="quorum would be lost: 1 of the 2 remaining managers are reachable, and 2 are needed"
+        reason="quorum would be lost: 1 of the 2 remaining managers are reachable, "
+        "and 2 are needed",
+        transient=True,
     )
-
-
-def test_a_rejection_is_transient_if_a_connected_member_would_complete_the_quorum() -> None:
-    ready = Readiness(settled=True, present=frozenset({"n1", "n2"}), caught_up=ALL, connected=ALL)
-
-    wish = MemberChange(type=ChangeType.DEMOTE, node_id="n2")
-    answer = members.change(of("n1", "n2", "n3"), wish, ready)
-
-    assert isinstance(answer, ChangeRejected)
-    assert answer.transient
 
 
 def test_learners_do_not_count_toward_the_quorum() -> None:
