@@ -82,22 +82,27 @@ def test_canary(
     steps = (CanaryStep(weight=10, manual=True), CanaryStep(weight=50, manual=True))
     policy = UpdatePolicy(strategy=Strategy.CANARY, steps=steps, parallelism="2", monitor=MONITOR)
 
-    with loaded(way=way) as report:
+    # Minutes of both the load and the measurement can starve a task until it is rolled back.
+    with loaded(way=way) as to_ten:
         applied = begin(client, "2", policy)
         first = finished(client, applied, middle)
-        at_ten = canary_share(addresses, weight=10)
+        managers_are_back(client)
+    at_ten = canary_share(addresses, weight=10)
+    with loaded(way=way) as to_fifty:
         client.promote_rollout(WEB, applied.rollout, step=1)
         second = finished(client, applied, MidwayAction())
-        at_fifty = canary_share(addresses, weight=50)
+        assert shares(addresses).keys() == {"1", "2"}
+    at_fifty = canary_share(addresses, weight=50)
+    with loaded(way=way) as to_the_end:
         client.promote_rollout(WEB, applied.rollout, step=2)
         last = finished(client, applied, MidwayAction())
         at_the_end = shares(addresses)
 
-    managers_are_back(client)
     states = [each.rollout.state for each in (first, second, last)]
     assert states == [RolloutState.WAITING, RolloutState.WAITING, RolloutState.COMPLETE]
     offer("canary shares", at_ten, at_fifty)
     assert at_ten == pytest.approx(10, abs=1)
     assert at_fifty == pytest.approx(50, abs=1)
-    assert report.failures == [], report
+    for report in (to_ten, to_fifty, to_the_end):
+        assert report.failures == [], report
     assert at_the_end == {"2": 100}
