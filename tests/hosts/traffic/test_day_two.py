@@ -91,6 +91,7 @@ def test_a_node_is_replaced_by_another_host_and_by_its_own_again(
     tmp_path: Path,
 ) -> None:
     before = nodes(client)[name]
+    reports = []
     for new, old in ((spare, addresses[name]), (addresses[name], spare)):
         hosts = {name: {"ansible_host": new}, "old": {"ansible_host": old}}
         (tmp_path / "hosts.yml").write_text(yaml.safe_dump({"warren_workers": {"hosts": hosts}}))
@@ -103,12 +104,15 @@ def test_a_node_is_replaced_by_another_host_and_by_its_own_again(
             assert replace()
             assert play("remove-node.yml", "--limit", "old", *CONFIRMED)
 
+        reports.append(report)
         after = nodes(client)[name]
-        assert report.failures == [], report
         assert after.id != before.id
         assert (after.spec, after.status.state) == (before.spec, NodeState.READY)
         assert not replace()
         before = after
+
+    # Failing earlier would leave the node on the spare host, and break all later tests.
+    assert not any(report.failures for report in reports), "\n".join(map(str, reports))
 
 
 def changes(playbook: Playbook, *arguments: str) -> bool:
