@@ -27,6 +27,7 @@ bugfixes:
   - A request no longer fails because a proxy sent it on an idle connection that the application was closing.
   - With HAProxy 2.6, the ingress no longer keeps sending requests to a removed task on a connection that was busy when
     the task was removed.
+  - A gRPC or HTTP/2 call no longer fails with 503 if it arrives just as the caller's proxy reloads.
   - The HAProxy workers of a task's proxy no longer crash when they exit after a reload.
   - Rolling back a caller's proxy no longer locks it out of services with ``mtls=strict``.
   - A peer can no longer block another peering by claiming the key of its border node.

@@ -68,6 +68,10 @@ _NO_POOL = "pool-max-conn 0"
 """An HTTP/1 application may close an idle connection just as a request is sent on it. A client that
 never reuses connections does not expect that, so only requests that are retried use idle ones.
 """
+_TO_SUCCESSOR = ("http-reuse never", "retries 2")
+"""A process that has just begun to stop can accept its own connection, and greet it with GOAWAY.
+The request has not been sent at that point, so connecting again is safe for every method.
+"""
 _LOST_CALLERS = ("clitcpka-idle 15s", "clitcpka-intvl 5s", "clitcpka-cnt 9")
 """An application's own keepalives end at its proxy, which finds a lost caller in a minute."""
 _CONNECTIONS = (
@@ -324,7 +328,7 @@ def _outbound(cluster_id: str, name: str, listener: Listener) -> Section:
     head = section(f"frontend {name} {defaults}", _outbound_frontend(name, listener))
     if _is_http(port):
         vip = f"server vip {listener.vip}{_target(port)}{_protocol(port)}"
-        head += section(f"backend successor.{name} {defaults}", ("http-reuse never", vip))
+        head += section(f"backend successor.{name} {defaults}", (*_TO_SUCCESSOR, vip))
     domain = proxy_domain(cluster_id, listener.callee)
     # `verifyhost` applies to a connection without a server name.
     mtls = f":{INBOUND_PORT} ssl {_TLS_FILES} no-ssl-reuse verifyhost any.{domain}"

@@ -136,6 +136,28 @@ async def test_an_old_process_follows_the_endpoints_of_the_new_one(mesh: Service
     assert response.header("connection") == "close"
 
 
+async def test_an_old_process_retries_its_connection_to_the_new_one(mesh: ServiceMesh) -> None:
+    web, api = await mesh.pair()
+    kept = await web.connect()
+    await kept.request()
+    mesh.declare("later", HTTP, allow_from=("web",))
+    await mesh.apply()
+    # The real failure needs a race in HAProxy, so the kernel refuses one connection instead.
+    once = f"ip daddr {web.resolve('api')} tcp flags syn limit rate 1/day burst 1 packets"
+    rules = (
+        "add table ip fault",
+        "add chain ip fault calls { type filter hook output priority -200; }",
+        f"add rule ip fault calls {once} counter reject with tcp reset",
+    )
+    namespaces.run("nft -f -", text="\n".join(rules), netns=web.namespace)
+
+    response = await kept.request(method="POST", body=b"x")
+
+    assert response.status == 200
+    assert (response.seen["task"], response.seen["bytes"]) == (api.address, 1)
+    assert "counter packets 1 " in namespaces.run("nft list table ip fault", netns=web.namespace)
+
+
 async def test_turning_a_callees_proxy_on_and_off_loses_no_call(mesh: ServiceMesh) -> None:
     mesh.declare("api", HTTP, allow_from=("web",), proxied=False)
     plain, web = await mesh.start("api", proxied=False), await mesh.start("web")
