@@ -306,7 +306,7 @@ class RaftNode:
         if not isinstance(role, Leader):
             reply(Done())
             return
-        here = (elections.recently_active(self.raft, now) & self.raft.connected) - {self.raft.me}
+        here = self._readiness(now).present - {self.raft.me}
         voters = sorted(here & self.log.configuration.voters)
         candidates = sorted(voters, key=lambda peer: role.progress[peer].match)
         if to not in candidates and not (to is None and candidates):
