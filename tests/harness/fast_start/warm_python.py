@@ -149,7 +149,7 @@ def know_plugins() -> None:
     loader.init_plugin_loader()
     for kind in ("become", "cache", "connection", "inventory", "shell"):  # not vars: none would run
         list(getattr(loader, f"{kind}_loader").all(class_only=True))
-    for name in ("default", "junit", "minimal", "oneline", "tree"):
+    for name in ("default", "junit", "minimal"):
         loader.callback_loader.get(f"ansible.builtin.{name}", class_only=True)
     for kind in ("filter", "test"):
         list(getattr(loader, f"{kind}_loader").all())
