@@ -98,8 +98,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-_CLOSE_TIMEOUT_SECONDS = 3.0
-"""The time to tell the leader about a restart, which may include finding a new leader."""
+_CLOSE_TIMEOUT_SECONDS = 10.0
+"""The time to tell the leader about a restart, which may include a new session on a busy host."""
 _SAVE_INTERVAL = 0.1
 """The seconds between saves of the assignment, which changes with every task that starts."""
 

@@ -75,7 +75,8 @@ def test_the_agents_and_the_runtime_restart_on_each_node(
             time.sleep(WATCHED)
 
     assert report.failures == [], report
-    assert changes == {}
+    warnings = "journalctl -u 'warren-*' --since -3min | grep -E 'WARNING| lost|leader' || true"
+    assert changes == {}, "".join(fleet("ssh", name, warnings) for name in addresses)
 
 
 def test_a_worker_is_stopped_until_its_node_is_down(

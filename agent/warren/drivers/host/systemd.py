@@ -9,7 +9,8 @@ import socket
 from warren.drivers.host import commands, fallbacks
 from warren.model.errors import DriverError
 
-_QUERY_TIMEOUT = 1.0
+_QUERY_TIMEOUT = 15.0
+"""A busy host needs seconds to respond. Mistaking that for a shutdown would cost it its tasks."""
 
 
 def notify(state: str) -> None:
