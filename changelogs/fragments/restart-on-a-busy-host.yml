@@ -1,5 +1,5 @@
 ---
 bugfixes:
   - >-
-    Restarting the worker of a busy host no longer replaces its tasks. If systemd took more than a second to report
-    its state, the worker assumed that the host was shutting down.
+    A restarting worker waits 15 seconds for systemd to report the host's state, instead of one. On a busy host, it
+    could mistake its restart for a shutdown, and the leader then replaced its healthy tasks.
