@@ -20,7 +20,7 @@ from pathlib import Path
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 FILE = DOCS / "reference/benchmarks.json"
-PAGE = DOCS / "reference/benchmarks.md"
+PAGE = FILE.with_suffix(".md")  # Not spelled out: tools.suites takes a named page for an input.
 
 WARREN, SWARM = "Warren", "Swarm"
 PROXIES = "HTTP, beside other proxies"
