@@ -5,27 +5,13 @@ that this has printed, pass `--replay FILE`.
 """
 
 import sys
-from datetime import timedelta
 from pathlib import Path
-
-from warren.testing.builders import NOON
 
 from tests.simulation import seeds
 from tests.simulation.leader import scenarios, shrinking
-from tests.simulation.leader.simulation import Simulation
+from tests.simulation.leader.simulation import Simulation, run_seed
 
 PROGRAM = "tests.simulation.leader"
-
-
-def run_seed(seed: int) -> seeds.SeedResult:
-    """Runs one seed, possibly in a worker process."""
-    simulation = Simulation(scenarios.generate(seed))
-    try:
-        simulation.run()
-    except Exception as error:  # noqa: BLE001 - any end but a good one is a finding
-        return seeds.failed_result(error, seed)
-    hours = (simulation.cluster.now - NOON) / timedelta(hours=1)
-    return seeds.SeedResult(seed=seed, hours=hours, counts=simulation.cluster.counts)
 
 
 def main(arguments: list[str]) -> int:

@@ -10,8 +10,10 @@ from warren.core.services import orchestrator
 from warren.core.volume_moves import phases
 from warren.model.errors import WarrenError
 from warren.model.rollouts import RolloutState, Strategy
+from warren.testing.builders import NOON
 
-from tests.simulation.leader import liveness, safety
+from tests.simulation import seeds
+from tests.simulation.leader import liveness, safety, scenarios
 from tests.simulation.leader.actions import Actions
 from tests.simulation.leader.cluster import Cluster
 from tests.simulation.leader.dry_runs import DryRun
@@ -158,3 +160,14 @@ class Simulation:
             cluster.run_for(timedelta(seconds=5))
         self._run_until_idle()
         cluster.check(prediction.outage_plan_tells_the_truth())
+
+
+def run_seed(seed: int) -> seeds.SeedResult:
+    """Runs one seed, possibly in a worker process, which cannot import it from `__main__`."""
+    simulation = Simulation(scenarios.generate(seed))
+    try:
+        simulation.run()
+    except Exception as error:  # noqa: BLE001 - any end but a good one is a finding
+        return seeds.failed_result(error, seed)
+    hours = (simulation.cluster.now - NOON) / timedelta(hours=1)
+    return seeds.SeedResult(seed=seed, hours=hours, counts=simulation.cluster.counts)
