@@ -44,6 +44,11 @@ class Outcome:
     """The leader before the fault."""
     after: str
 
+    @property
+    def pause(self) -> float:
+        """The seconds without a write. The next write can pass before the fault takes effect."""
+        return max(self.next_write, self.without_write)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Report:
@@ -61,15 +66,15 @@ class Report:
 def slow(outcomes: Sequence[Outcome], store: StoreEngine = StoreEngine.RAFT) -> tuple[Outcome, ...]:
     """Returns the leader faults whose failover exceeded the worst-case target."""
     alone = (outcome for outcome in outcomes if plan.hurts_leader_alone(outcome.kind))
-    return tuple(outcome for outcome in alone if outcome.next_write > plan.TARGET_WORST[store])
+    return tuple(outcome for outcome in alone if outcome.pause > plan.TARGET_WORST[store])
 
 
 def benchmark_rows(outcomes: Sequence[Outcome]) -> dict[str, tuple[float, float]]:
-    """Returns the median and the worst time to the next write, for each row that has faults."""
+    """Returns the median and the worst pause, for each row that has faults."""
     return {
         name: (statistics.median(times), max(times))
         for kind, name in BENCHMARK_ROWS.items()
-        if (times := [each.next_write for each in outcomes if each.kind is kind])
+        if (times := [each.pause for each in outcomes if each.kind is kind])
     }
 
 
@@ -114,8 +119,8 @@ def render(report: Report) -> str:
     kinds = Counter(outcome.kind for outcome in report.outcomes)
     lines = [
         f"seed {report.seed}: {len(report.outcomes)} faults in {report.seconds / 60:.1f} min",
-        f"  {'':<36}  {'next write after, s':>24} {'without':>8} {'elections':>10} {'slowest':>7}",
-        f"  {'fault':<31}{'count':>5}  {'median':>8} {'90 %':>7} {'worst':>7} {'one':>8} "
+        f"  {'':<36}  {'without a write, s':>24} {'elections':>10} {'slowest':>7}",
+        f"  {'fault':<31}{'count':>5}  {'median':>8} {'90 %':>7} {'worst':>7} "
         f"{'per fault':>10} {'answer':>7}  target",
     ]
     lines += [_row(kind, report) for kind in plan.Kind if kinds[kind]]
@@ -132,14 +137,13 @@ def render(report: Report) -> str:
 
 def _row(kind: plan.Kind, report: Report) -> str:
     outcomes = [outcome for outcome in report.outcomes if outcome.kind is kind]
-    times = sorted(outcome.next_write for outcome in outcomes)
+    times = sorted(outcome.pause for outcome in outcomes)
     ninth = times[math.ceil(len(times) * 0.9) - 1]
-    gap = max(outcome.without_write for outcome in outcomes)
     elections = statistics.mean(outcome.elections for outcome in outcomes)
     answer = max(outcome.slowest_answer for outcome in outcomes)
     return (
         f"  {kind.value:<31}{len(times):5}  {statistics.median(times):8.2f} {ninth:7.2f} "
-        f"{times[-1]:7.2f} {gap:8.2f} {elections:10.2f} {answer:7.2f}  "
+        f"{times[-1]:7.2f} {elections:10.2f} {answer:7.2f}  "
         f"{_verdict(kind, times, report.store)}"
     ).rstrip()
 

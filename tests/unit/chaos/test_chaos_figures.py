@@ -1,3 +1,5 @@
+from dataclasses import replace
+
 from tests.bench import figures as benchmarks
 from tests.faults.chaos import figures, plan
 from tests.faults.chaos.figures import Outcome, Report
@@ -16,7 +18,7 @@ def an_outcome(kind: plan.Kind, next_write: float, elections: int = 1) -> Outcom
         begin=0.0,
         end=5.0,
         next_write=next_write,
-        without_write=next_write + 0.1,
+        without_write=next_write - 0.05,
         slowest_answer=2 * next_write,
         elections=elections,
         before="m1",
@@ -83,11 +85,11 @@ def test_the_report_has_a_line_for_each_kind_and_the_verdict() -> None:
         figures.render(report)
         == """\
 seed 7: 4 faults in 1.5 min
-                                             next write after, s  without  elections slowest
-  fault                          count    median    90 %   worst      one  per fault  answer  target
-  leader killed                      2      0.30    0.40    0.40     0.50       1.50    0.80  met
-  all managers killed                1      2.50    2.50    2.50     2.60       1.00    5.00
-  leader cut off                     1      0.50    0.50    0.50     0.60       1.00    1.00  met
+                                              without a write, s  elections slowest
+  fault                          count    median    90 %   worst  per fault  answer  target
+  leader killed                      2      0.30    0.40    0.40       1.50    0.80  met
+  all managers killed                1      2.50    2.50    2.50       1.00    5.00
+  leader cut off                     1      0.50    0.50    0.50       1.00    1.00  met
   1 writes acknowledged, 1 with unknown outcome, 1 reads
   errors returned to clients: 3 Unavailable
   linearizable, nothing lost, managers equal"""
@@ -120,3 +122,12 @@ def test_each_kind_of_fault_gets_its_median_and_worst_time_in_the_benchmarks() -
 
     assert rows == {"leader killed": (0.3, 1.5), "… incoming packets only": (0.5, 0.5)}
     assert set(figures.BENCHMARK_ROWS.values()) <= {row.name for row in benchmarks.read().rows}
+
+
+def test_a_write_that_passes_before_the_fault_takes_effect_does_not_hide_the_pause() -> None:
+    cut = replace(an_outcome(plan.Kind.CUT, 0.11), without_write=2.14)
+    report = Report(seed=7, seconds=1, outcomes=(cut,), history=(), errors={}, failures=())
+
+    assert figures.benchmark_rows([cut]) == {"leader cut off, in both directions": (2.14, 2.14)}
+    assert figures.slow([cut]) == (cut,)
+    assert "missed" in figures.render(report)
