@@ -24,6 +24,8 @@ from warren.model.errors import DriverError, InvalidInput
 OUTPUT_LINES = 20
 """The number of lines of the builder's output that the error of a failed build includes."""
 _LINE_BYTES_MAX = 2000
+_LOST_SNAPSHOT = "failed to prepare extraction snapshot"
+"""Docker's containerd image store intermittently fails with this (moby/buildkit#6521)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,13 +58,18 @@ def build(tool: Tool, job: BuildJob, scratch: Path, report: Callable[[str], None
 def _build(tool: Tool, job: BuildJob, scratch: Path, report: Callable[[str], None]) -> LocalImage:
     # Another build on this machine may take the image's own name before it is exported.
     tag = f"localhost/warren-build:{secrets.token_hex(8)}"
-    arguments = [
+    command = [
+        tool.program,
         *_command(tool, job, Path(tempfile.mkdtemp(dir=scratch))),
         *_options(job),
         f"--tag={tag}",
         str(job.sources.context),
     ]
-    code, output = _run([tool.program, *arguments], _environment(job.sources), report)
+    environment = _environment(job.sources)
+    code, output = _run(command, environment, report)
+    if code and any(_LOST_SNAPSHOT in line for line in output):
+        report(f"{tool.name} lost a layer while it unpacked the image; building again")
+        code, output = _run(command, environment, report)
     if code:
         raise DriverError("\n  ".join([_failure(tool, job, code, output), *output]))
     try:
