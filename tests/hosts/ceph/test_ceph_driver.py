@@ -222,6 +222,7 @@ def test_a_node_that_never_had_a_volume_does_not_create_its_lost_image_again():
     (image,) = (name for name in ceph.images() if name.startswith("lost."))
     status = f"rbd status warren/{image}"
     wait_for(lambda: CLUSTER.ssh(STORAGE, status), lambda text: "Watchers: none" in text)
+    assert CLUSTER.ssh(STORAGE, f"rbd lock ls warren/{image}") == ""
     CLUSTER.ssh(STORAGE, f"rbd rm --no-progress warren/{image}")
 
     CLUSTER.run_module("warren_service", **run_on("w2"), wait=False)
