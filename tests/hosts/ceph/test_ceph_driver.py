@@ -208,6 +208,22 @@ def test_each_call_completes_the_work_of_calls_that_were_killed(volume):
     assert (row, images, volume.images()) == ("kept", [volume.image], [])
 
 
+def test_a_deletion_waits_for_the_watch_of_one_that_was_killed(used):
+    used.call("w1", "unmount")
+    removal = f"""
+import os, rados, rbd
+with rados.Rados(conffile="") as cluster:
+    pool = cluster.open_ioctx("warren")
+    rbd.RBD().remove(pool, "{used.image}", on_progress=lambda *_: os._exit(0))
+"""
+    CLUSTER.ssh(STORAGE, f"python3 -c {shlex.quote(removal)}")
+    left = used.images()
+
+    used.call("w1", "delete")
+
+    assert (left, used.images()) == ([used.image], [])
+
+
 def test_a_node_that_never_had_a_volume_does_not_create_its_lost_image_again():
     def run_on(node):
         return services.hello(CLUSTER, "lost", node, mounts=[{"source": "lost", "target": "/data"}])
