@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from warren.drivers.restic import process, volumes
-from warren.drivers.restic.repository import Repository
+from warren.drivers.restic.repository import Repository, RepositoryLocked
 from warren.model.backup_targets import BackupTarget
 from warren.model.errors import DriverError, WarrenError
 
@@ -159,16 +159,39 @@ def test_a_corrupt_pack_fails_the_restore_and_is_named(storage, tmp_path):
     assert names(tmp_path) == []
 
 
-def test_the_lock_of_a_killed_run_does_not_block_retention(server, storage):
+def leave_lock(server, storage, *prefix):
     directory, target, _ = server
     variables = (f"RESTIC_PASSWORD={target.password}", f"RESTIC_REPOSITORY={storage.files}")
     killed = ("backup", "--no-cache", "--stdin-from-command", "--", "sh", "-c", "kill -9 $PPID")
-    run("sh", "-c", '"$@" || true', "sh", "env", *variables, directory / "bin/restic", *killed)
+    run(
+        "sh",
+        "-c",
+        '"$@" || true',
+        "sh",
+        *prefix,
+        "env",
+        *variables,
+        directory / "bin/restic",
+        *killed,
+    )
     assert names(storage.files / "locks")
+
+
+def test_the_lock_of_a_killed_run_does_not_block_retention(server, storage):
+    leave_lock(server, storage)
 
     storage.open().expire("first", {"last": 1})
 
     assert names(storage.files / "locks") == []
+
+
+async def test_the_lock_of_another_host_stays_and_is_reported_as_such(server, storage):
+    leave_lock(server, storage, "unshare", "--uts", "sh", "-c", 'hostname other; exec "$@"', "sh")
+
+    with pytest.raises(RepositoryLocked, match=" on other "):
+        await process.call(storage.open().check)
+
+    assert names(storage.files / "locks")
 
 
 @pytest.mark.parametrize("renames", range(6))

@@ -181,6 +181,7 @@ class Manager:
                 group.create_task(self._event_log.run(self._catch_up)),
                 group.create_task(self._lock_monitor.run()),
                 group.create_task(self._notify(as_leader=False)),
+                group.create_task(self._remove_backup_locks()),
                 group.create_task(self.gateway.run(self._router, self._event_log)),
             ]
             await self._wait_first_leader(stop)
@@ -196,6 +197,22 @@ class Manager:
         from warren.manager.notifier import Notifier
 
         await Notifier(context, self._find_problems if as_leader else None).run()
+
+    async def _remove_backup_locks(self) -> None:
+        """Cleans up after this manager's last backup of the state, whenever it stops leading."""
+        context, store = self._context, self._context.store
+
+        def is_due() -> bool:
+            cluster = store.state.cluster
+            is_enabled = cluster and cluster.spec.state_backup and not cluster.restored_at
+            return bool(is_enabled) and not context.is_leader()
+
+        while True:
+            await wait_until(is_due, store.changes)
+            from warren.manager import state_repository
+
+            await state_repository.remove_own_locks(context.config)
+            await wait_until(context.is_leader, store.changes)
 
     async def _find_problems(self) -> "tuple[Problem, ...]":
         from warren.manager import problem_facts

@@ -20,6 +20,7 @@ from typing import Any
 
 from warren.drivers.host import transient_units
 from warren.drivers.host.host_errors import as_driver_error
+from warren.drivers.restic.repository import RepositoryLocked
 from warren.model.backups import BackupReport, Snapshot
 from warren.model.errors import DriverError, FailedPrecondition, WarrenError
 
@@ -70,7 +71,8 @@ async def _result(
         while line := await reader.readline():
             values = json.loads(line) if line.startswith(b"{") else {}
             if "error" in values:
-                raise FailedPrecondition(values["error"])
+                kind = RepositoryLocked if values["locked"] else FailedPrecondition
+                raise kind(values["error"])
             if "snapshots" in values:
                 return tuple(map(_snapshot, values["snapshots"]))
             if values:
@@ -95,7 +97,7 @@ def _main() -> None:
         snapshots = (result,) if isinstance(result, Snapshot) else result
         answer: dict[str, Any] = {"snapshots": [asdict(each) for each in snapshots]}
     except (WarrenError, OSError) as error:
-        answer = {"error": str(error)}
+        answer = {"error": str(error), "locked": isinstance(error, RepositoryLocked)}
     print(json.dumps(answer, default=str), flush=True)
 
 

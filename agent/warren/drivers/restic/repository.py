@@ -13,7 +13,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
@@ -40,6 +40,10 @@ _MESSAGE_MAX = 500
 
 def _ignore(_percent: int, _error: str) -> None:
     """Takes the place of a lambda, which `process.call` could not pickle."""
+
+
+class RepositoryLocked(FailedPrecondition):
+    """Another process has a lock, or may still have one."""
 
 
 class _Failure(DriverError):
@@ -141,13 +145,16 @@ class Repository:
         """Reads and verifies everything in the repository."""
         self._write("check", "--read-data")
 
+    def remove_stale_locks(self) -> None:
+        """Removes the locks of this host's ended processes, and any that are 30 minutes old."""
+        with suppress(NotFound):
+            self._run("unlock")
+
     def _write(self, *arguments: str, cwd: Path | None = None) -> list[Any]:
         try:
             return self._run(*arguments, cwd=cwd)
-        except _Failure as error:
-            if error.code != _LOCKED:
-                raise
-        self._run("unlock")  # This removes only the locks of processes that have ended.
+        except RepositoryLocked:
+            self.remove_stale_locks()
         return self._run(*arguments, cwd=cwd)
 
     def _run(self, *arguments: str, cwd: Path | None = None) -> list[Any]:
@@ -181,7 +188,7 @@ class Repository:
         if code:
             reason = "; ".join(dict.fromkeys(errors[:1] + errors[-1:])) or f"exit code {code}"
             message = f"restic {arguments[0]} failed for {self.location}: {self._one_line(reason)}"
-            raise _Failure(message, code, output)
+            raise RepositoryLocked(message) if code == _LOCKED else _Failure(message, code, output)
         return output
 
     @contextmanager

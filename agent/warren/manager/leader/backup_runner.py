@@ -138,7 +138,11 @@ class BackupRunner:
     async def _copy_state(self, _: str, run: BackupRun) -> tuple[BackupRun, BackupReport]:
         from warren.manager.leader import state_backups
 
-        return await state_backups.perform(self._context, run)
+        async def report_wait(reason: str) -> None:
+            state, now = self._context.store.state, self._context.now()
+            await self._commit(runs.waiting(state, STATE, run, f"waiting: {reason}", now))
+
+        return await state_backups.perform(self._context, run, report_wait)
 
     async def _step(self, name: str, run: BackupRun) -> tuple[BackupRun, BackupReport]:
         state = self._context.store.state

@@ -10,9 +10,10 @@ import hashlib
 import json
 import secrets
 import shutil
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import aclosing, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from warren.bootstrap import backups as backup_files
@@ -25,6 +26,7 @@ from warren.drivers.images.image_peers import MeshImagePeers
 from warren.drivers.restic import process
 from warren.drivers.restic.repository import Repository
 from warren.drivers.volumes.moving import places
+from warren.manager import state_repository
 from warren.manager.api.backup import head_of
 from warren.manager.context import ManagerContext, cluster_of
 from warren.manager.workers.task_files import SecretDecryptor
@@ -39,20 +41,22 @@ from warren.state.cluster import ClusterState
 from warren.store import archives, backup, passphrases, store
 
 
-async def perform(context: ManagerContext, run: BackupRun) -> tuple[BackupRun, BackupReport]:
+async def perform(
+    context: ManagerContext, run: BackupRun, report_wait: state_repository.ReportWait
+) -> tuple[BackupRun, BackupReport]:
     """Performs a backup or a test. Raises FailedPrecondition if it fails."""
     config, state = context.config, await context.store.barrier()
     work = config.state_dir / "state-backup"
     try:
         target = offsite.read_target(config)
-        repository = Repository(config.restic, target, cache=config.state_dir / "restic-state")
+        repository = state_repository.open_repository(config, target)
+        write = partial(state_repository.call_when_unlocked, report_wait)
         with as_driver_error(f"use {work}"):
-            (config.state_dir / "restic-state").mkdir(mode=0o700, exist_ok=True)
             if run.action is BackupAction.TEST:
-                await process.call(repository.check)
+                await write(repository.check)
                 return run, BackupReport(done=True, percent=100)
             run = replace(run, repository=repository.location)
-            return run, await _StateBackup(context, state, repository, work).store(
+            return run, await _StateBackup(context, state, repository, work, write).store(
                 run, target.password
             )
     except WarrenError as error:
@@ -65,10 +69,15 @@ class _StateBackup:
     """One backup of one state."""
 
     def __init__(
-        self, context: ManagerContext, state: ClusterState, repository: Repository, work: Path
+        self,
+        context: ManagerContext,
+        state: ClusterState,
+        repository: Repository,
+        work: Path,
+        write: Callable[..., Awaitable[tuple[Snapshot, ...]]],
     ) -> None:
         self._context, self._state, self._repository, self._work = context, state, repository, work
-        self._cluster = cluster_of(state)
+        self._cluster, self._write = cluster_of(state), write
 
     async def store(self, run: BackupRun, password: Secret) -> BackupReport:
         state, repository, series = self._state, self._repository, self._cluster.id
@@ -123,19 +132,17 @@ class _StateBackup:
 
     async def _store(self, tags: Iterable[str], *, may_create: bool) -> tuple[Snapshot, ...]:
         store, series = self._repository.store, self._cluster.id
-        return await process.call(
-            store, self._work, series, tags=tuple(tags), may_create=may_create
-        )
+        return await self._write(store, self._work, series, tags=tuple(tags), may_create=may_create)
 
     async def _expire(self) -> None:
         repository, settings = self._repository, self._cluster.spec.state_backup
         if settings is None:
             return
-        await process.call(
+        await self._write(
             repository.expire, self._cluster.id, settings.keep.rules, offsite.STATE_TAG
         )
         if unused := offsite.unused_images(await process.call(repository.snapshots)):
-            await process.call(repository.forget, unused)
+            await self._write(repository.forget, unused)
 
     def _emptied(self) -> Path:
         shutil.rmtree(self._work, ignore_errors=True)
