@@ -17,6 +17,8 @@ from warren.state.cluster import ClusterState
 SMOKE = "smoke check"
 _STOPPED = (TaskState.LOST, TaskState.STOPPED, TaskState.STOPPING)
 _RETRYING = (TaskState.PREPARING, TaskState.STARTING)
+_TERMINATED = 143
+"""The exit code after SIGTERM, which is the result of a failed health check and not its cause."""
 
 
 def explain(state: ClusterState, task: Task) -> str:
@@ -27,6 +29,8 @@ def explain(state: ClusterState, task: Task) -> str:
     cause = status.message
     if not cause and status.health_output:
         cause = f"not healthy yet: {status.health_output}"
+        if status.failures and status.exit_code not in (None, 0, _TERMINATED):
+            cause = f"exit code {status.exit_code}, then {cause}"
     if not cause and status.exit_code is not None:
         cause = f"exit code {status.exit_code}"
     elif status.message and status.failures and status.exit_code and status.state in _RETRYING:

@@ -159,6 +159,11 @@ def test_a_service_without_replicas_has_converged_when_nothing_runs() -> None:
             "last log line: KeyError: DATABASE_URL",
         ),
         (
+            [a_task(1, "m1", health=Health.STARTING, health_output=BAD, failures=1, exit_code=1)],
+            1,
+            f"web.1 on m1 failed once: exit code 1, then not healthy yet: {BAD}",
+        ),
+        (
             [a_task(1, "m1", state=TaskState.COMPLETE)],
             1,
             "0 of 1 tasks are running; web.1 has completed and will not be restarted "
