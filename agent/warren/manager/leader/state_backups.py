@@ -142,7 +142,8 @@ class _StateBackup:
             repository.expire, self._cluster.id, settings.keep.rules, offsite.STATE_TAG
         )
         if unused := offsite.unused_images(await process.call(repository.snapshots)):
-            await self._write(repository.forget, unused)
+            # This must not wait for a lock, whose holder may store a state that needs an image.
+            await process.call(repository.forget, unused)
 
     def _emptied(self) -> Path:
         shutil.rmtree(self._work, ignore_errors=True)
