@@ -26,15 +26,14 @@ def explain(state: ClusterState, task: Task) -> str:
     KeyError`.
     """
     status = task.status
-    cause = status.message
+    cause, is_next_attempt = status.message, status.state in _RETRYING
     if not cause and status.health_output:
         cause = f"not healthy yet: {status.health_output}"
-        if status.failures and status.exit_code not in (None, 0, _TERMINATED):
-            cause = f"exit code {status.exit_code}, then {cause}"
+        is_next_attempt = status.exit_code != _TERMINATED
     if not cause and status.exit_code is not None:
         cause = f"exit code {status.exit_code}"
-    elif status.message and status.failures and status.exit_code and status.state in _RETRYING:
-        cause = f"exit code {status.exit_code}, then {cause}"  # The message is the next attempt's.
+    elif is_next_attempt and status.failures and status.exit_code:
+        cause = f"exit code {status.exit_code}, then {cause}"
     line = status.last_log if status.last_log not in cause else ""
     details = "; last log line: ".join(part for part in (cause, line) if part)
     where = f"{task.name} on {names.node_name(state, task)}"
