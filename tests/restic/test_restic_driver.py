@@ -194,6 +194,18 @@ async def test_the_lock_of_another_host_stays_and_is_reported_as_such(server, st
     assert names(storage.files / "locks")
 
 
+def test_a_faulty_snapshot_that_a_lock_keeps_fails_the_backup(server, storage, volume):
+    leave_lock(server, storage, "unshare", "--uts", "sh", "-c", 'hostname other; exec "$@"', "sh")
+    program = volume.with_name("restic")
+    drop = "setpriv --bounding-set=-dac_override,-dac_read_search"
+    program.write_text(f'#!/bin/sh\nexec {drop} {server[0]}/bin/restic "$@"\n')
+    program.chmod(0o755)
+    (volume / "old").chmod(0)
+
+    with pytest.raises(DriverError, match=r"the faulty snapshot \w{8} remains"):
+        Repository(program, server[1], storage.files.name).store(volume, "own")
+
+
 @pytest.mark.parametrize("renames", range(6))
 def test_an_interrupted_replacement_is_completed(volume, monkeypatch, renames):
     (volume / "both").write_text("old")

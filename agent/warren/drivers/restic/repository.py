@@ -113,11 +113,11 @@ class Repository:
             return self.store(directory, series, tags=tags, exclude=exclude)
         except _Failure as error:
             if error.code == _INCOMPLETE:
-                self.forget([_summary(error.output)["snapshot_id"]])
+                self._discard(_summary(error.output)["snapshot_id"])
             raise
         summary = _summary(output)
         if not os.path.samestat(before, directory.stat()):  # restic ignores files that vanish.
-            self.forget([summary["snapshot_id"]])
+            self._discard(summary["snapshot_id"])
             raise DriverError(f"{directory} was replaced during the backup")
         return _snapshot(summary["snapshot_id"], summary["backup_start"], series, tags, summary)
 
@@ -149,6 +149,13 @@ class Repository:
         """Removes the locks of this host's ended processes, and any that are 30 minutes old."""
         with suppress(NotFound):
             self._run("unlock")
+
+    def _discard(self, snapshot_id: str) -> None:
+        """Deletes a faulty snapshot. A caller must not answer a lock by repeating the backup."""
+        try:
+            self.forget([snapshot_id])
+        except RepositoryLocked as error:
+            raise DriverError(f"the faulty snapshot {snapshot_id[:8]} remains: {error}") from error
 
     def _write(self, *arguments: str, cwd: Path | None = None) -> list[Any]:
         try:
