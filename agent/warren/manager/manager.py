@@ -204,7 +204,7 @@ class Manager:
 
         def is_due() -> bool:
             cluster = store.state.cluster
-            is_enabled = cluster and cluster.spec.state_backup and not cluster.restored_at
+            is_enabled = cluster and cluster.spec.state_backup and not store.state.is_restored_copy
             return bool(is_enabled) and not context.is_leader()
 
         while True:

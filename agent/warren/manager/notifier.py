@@ -25,7 +25,7 @@ from warren.drivers.host import fallbacks
 from warren.files import write_atomic
 from warren.manager import receivers
 from warren.manager.api.notifications import FindProblems
-from warren.manager.context import ManagerContext, cluster_of
+from warren.manager.context import ManagerContext
 from warren.model.backoff import Backoff
 from warren.model.errors import WarrenError
 from warren.model.notifications import NotificationChannel, ReceiverStatus
@@ -83,7 +83,7 @@ class Notifier:
                 self._deliveries[name] = group.create_task(self._notify(state, channel, found))
         name = settings.heartbeat_secret
         # The heartbeat of a restored copy would hide an outage of the original.
-        if is_leader and name and not cluster_of(state).restored_at and self._is_idle(name, now):
+        if is_leader and name and not state.is_restored_copy and self._is_idle(name, now):
             self._not_before[name] = now + HEARTBEAT_INTERVAL - timing.interval / 2
             self._deliveries[name] = group.create_task(self._deliver(state, name, None))
         for name in {*self._told, *state.receivers}:

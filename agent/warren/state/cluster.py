@@ -106,6 +106,11 @@ class ClusterState(Cached):
         """The cluster's notification settings."""
         return self.cluster.spec.notifications if self.cluster else NotificationSettings()
 
+    @property
+    def is_restored_copy(self) -> bool:
+        """Whether the cluster was restored from a backup, and has not taken over yet."""
+        return self.cluster is not None and self.cluster.restored_at is not None
+
     def node_named(self, name: str) -> Node | None:
         """Returns the node with this name, if any. Names are unique."""
         return self._node_index().by_name.get(name)

@@ -168,7 +168,7 @@ def _stop_reason(
         return None
     if own is None:
         return BackupPhase.CANCELED, "backups were turned off"
-    if state.cluster is not None and state.cluster.restored_at is not None:
+    if state.is_restored_copy:
         return interrupted, "the cluster was restored"
     if (volume := state.volumes.get(name)) is None:
         return None

@@ -182,7 +182,7 @@ def is_unused(state: ClusterState, name: str, settings: BackupSchedule) -> bool:
 
 def blocker(state: ClusterState, name: str, settings: BackupSchedule) -> str:
     """Returns why no backup or test can start now, or an empty string."""
-    if state.cluster is not None and state.cluster.restored_at is not None:
+    if state.is_restored_copy:
         return PAUSED
     if not isinstance(settings, BackupPolicy):
         return ""

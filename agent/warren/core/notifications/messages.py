@@ -184,7 +184,7 @@ def _stacks(state: ClusterState, problem: Problem) -> tuple[str, ...]:
 def title(state: ClusterState, summary: str) -> str:
     """Returns the summary after the name of the cluster."""
     assert state.cluster is not None
-    restored = " (restored copy)" if state.cluster.restored_at else ""
+    restored = " (restored copy)" if state.is_restored_copy else ""
     return f"{state.cluster.spec.name}{restored}: {summary}"
 
 

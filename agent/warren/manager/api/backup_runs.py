@@ -15,7 +15,7 @@ from warren.core.backups.snapshots import choose
 from warren.manager.api.kind_api import state_after
 from warren.manager.api.writes import WriteIntent, WriteOptions, execute_write
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import ManagerContext, cluster_of
+from warren.manager.context import ManagerContext
 from warren.manager.leader.backup_runner import BackupRunner
 from warren.model.backups import (
     BackupAction,
@@ -115,7 +115,7 @@ class BackupRunsApi:
             state: ClusterState, _: WriteOptions
         ) -> WriteIntent[warren_pb2.TakeOverClusterResponse]:
             return WriteIntent(
-                command=TakeOver() if cluster_of(state).restored_at is not None else None,
+                command=TakeOver() if state.is_restored_copy else None,
                 version=state.index,
                 respond=lambda changed, _: warren_pb2.TakeOverClusterResponse(changed=changed),
                 summary="this cluster has taken over from its original",

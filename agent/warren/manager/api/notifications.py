@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 from warren.api import convert, warren_pb2
 from warren.manager import receivers
 from warren.manager.authorization import ApiCaller
-from warren.manager.context import ManagerContext, cluster_of
+from warren.manager.context import ManagerContext
 from warren.model.errors import FailedPrecondition, NotFound
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ class NotificationsApi:
         if name != settings.heartbeat_secret:
             body = f"This is a test from manager {self._context.membership.name}."
             message = messages.Message(title=messages.title(state, "test message"), body=body)
-        elif cluster_of(state).restored_at:
+        elif state.is_restored_copy:
             raise FailedPrecondition("this cluster is a restored copy, so it sends no heartbeat")
         if error := await receivers.deliver(self._context, state, name, message):
             raise FailedPrecondition(f"cannot deliver to {name}: {error}")
