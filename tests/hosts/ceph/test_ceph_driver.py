@@ -85,6 +85,17 @@ def test_the_driver_passes_the_conformance_checks():
     assert [name for name in ceph.images() if name.startswith("check-")] == []
 
 
+def test_exit_handlers_never_run_beside_the_threads_of_ceph(volume):
+    """They free memory that the threads use, which crashes a call now and then."""
+    hook = "import atexit, os; atexit.register(lambda: os.listdir(TASKS)[1:] and os.abort())"
+    script = shlex.quote(f"TASKS = '/proc/self/task'; {hook}")
+    CLUSTER.ssh("w1", f"mkdir -p /run/hook && echo {script} > /run/hook/sitecustomize.py")
+    hooked = "PYTHONPATH=/run/hook"
+
+    assert volume.call("w1", "delete", prefix=hooked) == {}
+    assert "is missing" in volume.refusal("w1", "mount", prefix=hooked, has_data=1)
+
+
 def test_a_mounted_volume_can_be_neither_mounted_nor_deleted_by_another_node(used):
     refusals = {used.refusal("w2", verb) for verb in ("mount", "delete")}
     used.call("w1", "unmount")
