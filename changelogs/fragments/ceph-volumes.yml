@@ -9,3 +9,4 @@ minor_changes:
   - A volume driver program also gets ``has_data`` for volumes that are not local.
 bugfixes:
   - A worker repeats the unmount of a volume if it fails.
+  - The command ``warren volume check-driver`` says why it could not remove a test volume.

@@ -130,13 +130,17 @@ class _TestVolumes:
         )
 
     async def clean_up(self, *, delete: bool) -> str:
-        """Returns what is left behind, or ""."""
-        left = []
+        """Returns what is left behind and why, or ""."""
+        left, problems = [], []
         for volume in self._mounted.values():
             step = self._driver.delete(volume) if delete else self._driver.unmount(volume)
-            if await _attempt(step) or not delete:
+            if problem := await _attempt(step):
+                problems.append(problem)
+            if problem or not delete:
                 left.append(volume.directory)
-        return f"check whether test volumes remain: {', '.join(left)}" if left else ""
+        if left:
+            problems.append(f"check whether test volumes remain: {', '.join(left)}")
+        return "; ".join(problems)
 
     async def mount(self, volume: Volume) -> Path:
         own = self._renamed(volume)

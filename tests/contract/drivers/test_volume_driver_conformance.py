@@ -51,6 +51,16 @@ def test_a_mistake_is_found(
     assert line in capsys.readouterr().out
 
 
+def test_a_failed_cleanup_names_its_cause(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert check(tmp_path, delete="echo the pool is read-only >&2; false") == 1
+
+    line = next(line for line in capsys.readouterr().out.splitlines() if "FAILED" in line)
+    assert "the pool is read-only" in line
+    assert "check whether test volumes remain: check-" in line
+
+
 def test_storage_that_has_contents_is_not_deleted(tmp_path: Path) -> None:
     (tmp_path / "real").mkdir()
     (tmp_path / "real/row").write_text("precious")
