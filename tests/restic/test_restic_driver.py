@@ -16,6 +16,7 @@ from tests.harness import backup_storage
 from tests.harness.commands import run
 
 QUOTA = 4_000_000
+OTHER_HOST = ("unshare", "--uts", "sh", "-c", 'hostname other; exec "$@"', "sh")
 
 
 @pytest.fixture(scope="module")
@@ -135,17 +136,71 @@ def test_a_full_server_is_reported_while_restic_retries(server, storage, volume)
     assert len(names(storage.files / "snapshots")) == 1
 
 
-def test_a_backup_that_lacks_a_file_is_deleted_again(server, storage, volume):
+def wrapped(server, storage, volume, backup):
+    """Returns the repository with a shell command in the place of `restic backup`."""
     program = volume.with_name("restic")
-    drop = "setpriv --bounding-set=-dac_override,-dac_read_search"
-    program.write_text(f'#!/bin/sh\nexec {drop} {server[0]}/bin/restic "$@"\n')
+    start = f'#!/bin/sh\nset -- {server[0]}/bin/restic "$@"\n'
+    program.write_text(f'{start}case "$*" in *" backup "*) {backup};; *) exec "$@";; esac\n')
     program.chmod(0o755)
-    (volume / "old").chmod(0)
+    return Repository(program, server[1], storage.files.name)
 
-    message = failure(Repository(program, server[1], storage.files.name).store, volume, "own")
 
-    assert "volume/old" in message
+UNREADABLE = 'chmod 0 volume/old; setpriv --bounding-set=-dac_override,-dac_read_search "$@"'
+REPLACED = '"$@"; mv volume gone; mkdir volume'
+FAULTS = pytest.mark.parametrize(
+    ("fault", "cause"),
+    [(UNREADABLE, "volume/old"), (REPLACED, "was replaced during the backup")],
+    ids=["unreadable", "replaced"],
+)
+
+
+@FAULTS
+def test_a_faulty_backup_is_deleted_again(server, storage, volume, fault, cause):
+    assert cause in failure(wrapped(server, storage, volume, fault).store, volume, "own")
     assert len(names(storage.files / "snapshots")) == 1
+
+
+async def test_an_interrupted_backup_is_not_listed_and_the_next_deletes_it(server, storage, volume):
+    killed = wrapped(server, storage, volume, f"{UNREADABLE}; kill -9 $PPID")
+    repository = storage.open()
+    with pytest.raises(DriverError, match="ended without a result"):
+        await process.call(killed.store, volume, "first")
+    assert len(names(storage.files / "snapshots")) == 2
+    assert repository.snapshots() == (storage.snapshot,)
+
+    repository.expire("first", {"last": 1})
+    stored = repository.store(volume, "first")
+
+    assert repository.snapshots() == (storage.snapshot, stored)
+    assert len(names(storage.files / "snapshots")) == 2
+
+
+def test_a_backup_fails_if_its_snapshot_is_deleted_meanwhile(server, storage, volume):
+    delete = f"find {storage.files}/snapshots -type f ! -name {storage.snapshot.id} -delete"
+    repository = wrapped(server, storage, volume, f'"$@"; {delete}')
+
+    assert "was not saved" in failure(repository.store, volume, "first")
+
+
+def test_an_unchanged_file_is_not_read_again(server, storage, volume):
+    output = volume.with_name("output")
+    repository = wrapped(server, storage, volume, f'"$@" | tee {output}')
+
+    first, second = (repository.store(volume, "own", tags=("a", "b")) for _ in range(2))
+
+    assert '"files_unmodified":1' in output.read_text()
+    assert (first.series, first.tags, first.size, second.size) == ("own", ("a", "b"), 3, 3)
+    assert first.added > 0
+
+
+def test_a_server_that_refuses_deletions_takes_backups(server, tmp_path, volume):
+    with backup_storage.rest(tmp_path, "--no-auth", "--append-only") as port:
+        target = replace(server[1], repository=f"rest:http://127.0.0.1:{port}", ca_certificate="")
+        repository = Repository(server[0] / "bin/restic", target)
+
+        stored = repository.store(volume, "own", may_create=True)
+
+        assert repository.snapshots() == (stored,)
 
 
 def test_a_corrupt_pack_fails_the_restore_and_is_named(storage, tmp_path):
@@ -186,7 +241,7 @@ def test_the_lock_of_a_killed_run_does_not_block_retention(server, storage):
 
 
 async def test_the_lock_of_another_host_stays_and_is_reported_as_such(server, storage):
-    leave_lock(server, storage, "unshare", "--uts", "sh", "-c", 'hostname other; exec "$@"', "sh")
+    leave_lock(server, storage, *OTHER_HOST)
 
     with pytest.raises(RepositoryLocked, match=" on other "):
         await process.call(storage.open().check)
@@ -194,16 +249,22 @@ async def test_the_lock_of_another_host_stays_and_is_reported_as_such(server, st
     assert names(storage.files / "locks")
 
 
-def test_a_faulty_snapshot_that_a_lock_keeps_fails_the_backup(server, storage, volume):
-    leave_lock(server, storage, "unshare", "--uts", "sh", "-c", 'hostname other; exec "$@"', "sh")
-    program = volume.with_name("restic")
-    drop = "setpriv --bounding-set=-dac_override,-dac_read_search"
-    program.write_text(f'#!/bin/sh\nexec {drop} {server[0]}/bin/restic "$@"\n')
-    program.chmod(0o755)
-    (volume / "old").chmod(0)
+@FAULTS
+def test_a_faulty_snapshot_that_a_lock_keeps_is_not_listed(server, storage, volume, fault, cause):
+    leave_lock(server, storage, *OTHER_HOST)
 
-    with pytest.raises(DriverError, match=r"the faulty snapshot \w{8} remains"):
-        Repository(program, server[1], storage.files.name).store(volume, "own")
+    message = failure(wrapped(server, storage, volume, fault).store, volume, "first")
+
+    assert storage.open().snapshots() == (storage.snapshot,)
+    assert cause in message
+
+
+def test_the_shared_lock_of_another_host_does_not_block_a_backup(server, storage, volume):
+    leave_lock(server, storage, *OTHER_HOST)
+
+    stored = storage.open().store(volume, "first")
+
+    assert storage.open().snapshots() == (storage.snapshot, stored)
 
 
 @pytest.mark.parametrize("renames", range(6))

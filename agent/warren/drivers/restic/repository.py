@@ -2,6 +2,10 @@
 
 Credentials reach restic through its environment and through files in memory, never as arguments.
 Reading takes no lock, so a restored copy of a cluster writes nothing to the original's repository.
+
+restic saves a snapshot even if it lacks files, and does not record that. A backup therefore starts
+as a draft, under a host name that no listing and no retention rule includes. Only a complete draft
+is copied to its series. Changing a tag instead would need an exclusive lock and a deletion.
 """
 
 import json
@@ -21,7 +25,7 @@ from typing import Any
 from warren.drivers.host import descriptors
 from warren.model.backup_targets import BackupTarget
 from warren.model.backups import Snapshot
-from warren.model.errors import DriverError, FailedPrecondition, NotFound
+from warren.model.errors import DriverError, FailedPrecondition, NotFound, WarrenError
 
 Progress = Callable[[int, str], None]
 """A function that takes the percentage that is done, and the error that restic is retrying."""
@@ -36,6 +40,9 @@ _SSH_OPTIONS = (
     *("ConnectTimeout=15", "ServerAliveInterval=30", f"GlobalKnownHostsFile={os.devnull}"),
 )
 _MESSAGE_MAX = 500
+_DRAFT = ".draft"
+_COPY_TAG = "rewrite"
+"""The tag that restic adds to the copy of a draft."""
 
 
 def _ignore(_percent: int, _error: str) -> None:
@@ -47,9 +54,9 @@ class RepositoryLocked(FailedPrecondition):
 
 
 class _Failure(DriverError):
-    def __init__(self, message: str, code: int, output: Sequence[Any]) -> None:
+    def __init__(self, message: str, code: int) -> None:
         super().__init__(message)
-        self.code, self.output = code, output
+        self.code = code
 
 
 class Repository:
@@ -68,22 +75,15 @@ class Repository:
         self.location = target.location(name)
 
     def snapshots(self, *, may_be_absent: bool = False) -> tuple[Snapshot, ...]:
-        """Returns the snapshots, oldest first. Raises NotFound if there is no repository."""
+        """Returns the complete snapshots, oldest first. Raises NotFound without a repository."""
         try:
-            listed = next(
-                each for each in self._run("snapshots", "--no-lock") if type(each) is list
-            )
+            found = map(_snapshot, self._listed())
         except NotFound:
             if not may_be_absent:
                 raise
             return ()
-        found = (
-            _snapshot(
-                each["id"], each["time"], each["hostname"], each.get("tags"), each.get("summary")
-            )
-            for each in listed
-        )
-        return tuple(sorted(found, key=lambda each: each.created_at))
+        complete = (each for each in found if not each.series.endswith(_DRAFT))
+        return tuple(sorted(complete, key=lambda each: each.created_at))
 
     def store(
         self,
@@ -94,11 +94,11 @@ class Repository:
         exclude: str = "",
         may_create: bool = False,
     ) -> Snapshot:
-        """Stores a snapshot of the directory. A snapshot that lacks files is deleted again."""
+        """Stores a snapshot of the directory. It joins the series only if it is complete."""
         directory = directory.resolve()
         before = directory.stat()
         # The snapshot includes the directory itself, for the sake of its owner and mode.
-        command = ["backup", "--one-file-system", "--host", series, "--group-by", "host"]
+        command = ["backup", "--one-file-system", "--host", series + _DRAFT, "--group-by", "paths"]
         command += [f"--tag={each}" for each in tags]
         command += [f"--exclude={directory}/{exclude}"] if exclude else []
         try:
@@ -113,13 +113,15 @@ class Repository:
             return self.store(directory, series, tags=tags, exclude=exclude)
         except _Failure as error:
             if error.code == _INCOMPLETE:
-                self._discard(_summary(error.output)["snapshot_id"])
+                self._delete_drafts(series)
             raise
-        summary = _summary(output)
-        if not os.path.samestat(before, directory.stat()):  # restic ignores files that vanish.
-            self._discard(summary["snapshot_id"])
-            raise DriverError(f"{directory} was replaced during the backup")
-        return _snapshot(summary["snapshot_id"], summary["backup_start"], series, tags, summary)
+        try:
+            if not os.path.samestat(before, directory.stat()):  # restic ignores files that vanish.
+                raise DriverError(f"{directory} was replaced during the backup")
+            summary = next(each for each in output if each.get("message_type") == "summary")
+            return self._confirm(summary["snapshot_id"], series)
+        finally:
+            self._delete_drafts(series)
 
     def expire(self, series: str, rules: Mapping[str, int], tag: str = "") -> None:
         """Deletes the snapshots of one series that no rule keeps, and their data."""
@@ -150,12 +152,19 @@ class Repository:
         with suppress(NotFound):
             self._run("unlock")
 
-    def _discard(self, snapshot_id: str) -> None:
-        """Deletes a faulty snapshot. A caller must not answer a lock by repeating the backup."""
-        try:
-            self.forget([snapshot_id])
-        except RepositoryLocked as error:
-            raise DriverError(f"the faulty snapshot {snapshot_id[:8]} remains: {error}") from error
+    def _listed(self) -> list[Mapping[str, Any]]:
+        return next(each for each in self._run("snapshots", "--no-lock") if type(each) is list)
+
+    def _confirm(self, draft_id: str, series: str) -> Snapshot:
+        self._write("rewrite", "--new-host", series, draft_id)
+        for each in self._listed():  # restic also succeeds if it does not find the draft.
+            if each.get("original") == draft_id:
+                return _snapshot(each)
+        raise DriverError(f"snapshot {draft_id[:8]} was not saved in {self.location}")
+
+    def _delete_drafts(self, series: str) -> None:
+        with suppress(WarrenError):  # A draft does no harm, and the next backup tries again.
+            self._write("forget", "--host", series + _DRAFT, "--unsafe-allow-remove-all")
 
     def _write(self, *arguments: str, cwd: Path | None = None) -> list[Any]:
         try:
@@ -195,7 +204,7 @@ class Repository:
         if code:
             reason = "; ".join(dict.fromkeys(errors[:1] + errors[-1:])) or f"exit code {code}"
             message = f"restic {arguments[0]} failed for {self.location}: {self._one_line(reason)}"
-            raise RepositoryLocked(message) if code == _LOCKED else _Failure(message, code, output)
+            raise RepositoryLocked(message) if code == _LOCKED else _Failure(message, code)
         return output
 
     @contextmanager
@@ -270,23 +279,13 @@ def _error_text(value: Mapping[str, Any]) -> str:
     return f"{value['item']}: {text}" if value.get("item") and value["item"] not in text else text
 
 
-def _summary(output: Sequence[Any]) -> Mapping[str, Any]:
-    found: Mapping[str, Any] = next(e for e in output if e.get("message_type") == "summary")
-    return found
-
-
-def _snapshot(
-    snapshot_id: str,
-    time_text: str,
-    series: str,
-    tags: Sequence[str] | None,
-    summary: Mapping[str, Any] | None,
-) -> Snapshot:
+def _snapshot(listed: Mapping[str, Any]) -> Snapshot:
+    summary = listed.get("summary") or {}
     return Snapshot(
-        id=snapshot_id,
-        created_at=datetime.fromisoformat(time_text).astimezone(UTC),
-        series=series,
-        size=(summary or {}).get("total_bytes_processed", 0),
-        added=(summary or {}).get("data_added_packed", 0),
-        tags=tuple(tags or ()),
+        id=listed["id"],
+        created_at=datetime.fromisoformat(listed["time"]).astimezone(UTC),
+        series=listed["hostname"],
+        size=summary.get("total_bytes_processed", 0),
+        added=summary.get("data_added_packed", 0),
+        tags=tuple(each for each in listed.get("tags") or () if each != _COPY_TAG),
     )
