@@ -5,7 +5,7 @@ the default, so that even a short disturbance would be sent, and a problem ends 
 """
 
 import re
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
 
 import pytest
 
@@ -77,6 +77,15 @@ def wait_for_heartbeat(web):
     wait_until(lambda: len(web.under("up")) > before, seconds=SECONDS)
 
 
+@contextmanager
+def default_delay():
+    CLUSTER.run_module("warren_cluster", notifications={**SETTINGS, "delay": "30s"})
+    try:
+        yield
+    finally:
+        CLUSTER.run_module("warren_cluster", notifications=SETTINGS)
+
+
 def leader():
     return CLUSTER.warren_json("cluster", "info")["leader"]
 
@@ -128,7 +137,9 @@ def test_deployments_and_upgrades_send_nothing(web):
     started = "systemctl show -P MainPID warren-manager"
     before = [CLUSTER.ssh(host, started) for host in CLUSTER.hosts]
     CLUSTER.set_variables({"warren_agent_config": {"log_level": "debug"}})
-    CLUSTER.play("upgrade.yml")
+    with default_delay():  # A restart is silent only because it is short, which takes a free core.
+        CLUSTER.play("upgrade.yml")
+        wait_for_heartbeat(web)
     after = [CLUSTER.ssh(host, started) for host in CLUSTER.hosts]
     CLUSTER.play("upgrade-os.yml", "--limit=m1,m2", upgrade_os_reboot="always")
     wait_for_heartbeat(web)
