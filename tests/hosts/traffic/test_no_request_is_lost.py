@@ -1,7 +1,7 @@
 """Tests that disruptions fail no request at 500 a second, on new and keep-alive connections."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 
 from warren.client.client import Client
@@ -68,13 +68,19 @@ def test_each_node_is_drained_in_turn(
 def test_the_agents_and_the_runtime_restart_on_each_node(
     loaded: Loaded, fleet: Fleet, addresses: dict[str, str]
 ) -> None:
-    with rules_watched(addresses, SSH_CONFIG) as changes, loaded() as report:
-        for name in addresses:
-            fleet("ssh", name, "systemctl restart warren-worker")
-            fleet("ssh", name, "systemctl restart containerd")
-            time.sleep(WATCHED)
+    with loaded() as report:
+        restart_each(fleet, addresses)
 
     assert report.failures == [], report
+
+
+def test_a_restart_of_the_agents_and_the_runtime_changes_no_rule(
+    fleet: Fleet, web: ServiceView, addresses: dict[str, str]
+) -> None:
+    """This has no load, which can slow a restart down so much that its tasks are replaced."""
+    with rules_watched(addresses, SSH_CONFIG) as changes:
+        restart_each(fleet, addresses)
+
     warnings = "journalctl -u 'warren-*' --since -3min | grep -E 'WARNING| lost|leader' || true"
     assert changes == {}, "".join(fleet("ssh", name, warnings) for name in addresses)
 
@@ -105,6 +111,13 @@ def test_the_leading_manager_is_killed(loaded: Loaded, fleet: Fleet, client: Cli
             wait_until(partial(managers_reachable, client), seconds=60)
 
     assert report.failures == [], report
+
+
+def restart_each(fleet: Fleet, nodes: Iterable[str]) -> None:
+    for name in nodes:
+        fleet("ssh", name, "systemctl restart warren-worker")
+        fleet("ssh", name, "systemctl restart containerd")
+        time.sleep(WATCHED)
 
 
 def is_over(client: Client, task_id: str) -> bool:
