@@ -24,8 +24,7 @@ def rules_watched(names: Iterable[str], ssh_config: Path) -> Iterator[Mapping[st
         for name, watch in watches.items():
             told, _ = watch.communicate()
             lines = [line for line in told.splitlines() if " ip warren" in line]
-            if watch.returncode:
-                lines.append("nft monitor ended early, and may have missed changes")
+            assert watch.returncode == 0, f"nft monitor on {name} ended early, after {lines}"
             if lines:
                 changes[name] = lines
 
